@@ -102,7 +102,7 @@ class RunContext:
         pending: The checks that a verdict still has to wait for, or None if each check runs at once.
         budgets: The amounts of CPU time after which the run stops.
         is_superseded: Returns whether other work has found the answer, which stops the run as its deadline would.
-        on_stage: Receives each stage of this process when it ends.
+        on_stage: Receives each stage when it ends, or when the result of its worker is taken.
         keep: Receives a topic and the latest result about it, which a command prints if it is interrupted.
     """
 

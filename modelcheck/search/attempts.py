@@ -24,10 +24,10 @@ NO_ANSWER = "no answer"
 
 
 def try_spec_stage(stage: SpecStage, agenda: Agenda, options: Options) -> None:
-    """Try a stage if it applies. Raises KeyboardInterrupt."""
-    if stage.applies(agenda):
-        limited = options.run.within_cpu(stage.cpu_seconds)
-        _attempt(stage.name, "", partial(stage.attempt, agenda), agenda, options, limited)
+    """Try a stage that is due. Raises KeyboardInterrupt."""
+    agenda.attempts.add(stage.name)
+    limited = options.run.within_cpu(stage.cpu_seconds)
+    _attempt(stage.name, "", partial(stage.attempt, agenda), agenda, options, limited)
 
 
 def try_stages(stages: Sequence[Stage], task: Task, options: Options) -> bool:

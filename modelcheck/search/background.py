@@ -16,9 +16,10 @@ from typing import TYPE_CHECKING, Any, Self
 
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Status
-from oneleader.modelcheck.base.run import Lookahead, RunContext, wait_briefly
+from oneleader.modelcheck.base.run import Lookahead, RunContext, StageRun, wait_briefly
 from oneleader.modelcheck.checkpoint.serialization import read, serialize
 from oneleader.modelcheck.liveness.check import can_use_second_process
+from oneleader.modelcheck.liveness.results import RecoversResult
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.verdict import Answer, Exploration
@@ -107,7 +108,7 @@ class BackgroundExplorer:
                 shown = line
                 run.report(line.removeprefix(f"{describe_sizes(model)}: "))
         # After an error, the caller repeats the exploration, and reports the error if it recurs.
-        result = self._read_result(index)
+        result = self._read_result(index, run.on_stage)
         del self._futures[index]
         return result if result is not None and _is_final(result) else None
 
@@ -123,11 +124,15 @@ class BackgroundExplorer:
         results = filter(None, map(self._read_result, sorted(self._futures)))
         return next((result for result in results if result.answer is Answer.VIOLATED), None)
 
-    def _read_result(self, index: int) -> Exploration | None:
+    def _read_result(self, index: int, on_stage: Callable[[StageRun], None] | None = None) -> Exploration | None:
         future = self._futures[index]
         if not future.done() or future.cancelled() or future.exception() or future.result() is None:
             return None
-        result: Exploration = read(future.result(), _list_shared(self._models[index]))
+        content, stages = future.result()
+        if on_stage is not None:
+            for stage in stages:
+                on_stage(stage)
+        result: Exploration | None = None if content is None else read(content, _list_shared(self._models[index]))
         return result
 
     def _read_progress(self, index: int) -> str:
@@ -140,7 +145,7 @@ class BackgroundExplorer:
         return nullcontext(self._work)
 
     def _work(self, task: tuple[int, int]) -> object:
-        """Explore a model in a worker, and return its serialized result if that is final or a violation."""
+        """Explore a model in a worker, and return its serialized result if that is useful, and its stages."""
         index, memory_bytes = task
 
         def report(line: str) -> None:
@@ -152,14 +157,15 @@ class BackgroundExplorer:
             if self._claims[index] == CLAIMED:
                 return None
             self._claims[index] = CLAIMED
-            run = replace(self._options.run, report=report)
+            stages: list[StageRun] = []
+            run = replace(self._options.run, report=report, on_stage=stages.append)
             model = self._models[index]
             with ExitStack() as cleanup:
                 run = replace(run, lookahead=Lookahead(cleanup, results=self._analyses))
                 exploration = self._explore(model, self._options.with_limits(run=run, memory_bytes=memory_bytes))
             signal.signal(signal.SIGINT, signal.SIG_IGN)
             is_useful = _is_final(exploration) or exploration.answer is Answer.VIOLATED
-            return serialize(exploration, _list_shared(model)) if is_useful else None
+            return serialize(exploration, _list_shared(model)) if is_useful else None, stages
         finally:
             signal.signal(signal.SIGINT, signal.SIG_IGN)
 
@@ -178,6 +184,9 @@ def _list_shared(model: Model) -> tuple[object, ...]:
 def _is_final(exploration: Exploration) -> bool:
     """Return whether more memory would not change an exploration."""
     outcome = exploration.outcome
+    violated = [result for result in exploration.liveness if result.is_violated and result.trace is not None]
+    if violated and (not exploration.is_safe or (isinstance(violated[0], RecoversResult) and violated[0].is_sampled)):
+        return True  # It was found before the long searches, and within a budget of states.
     if outcome is None or not (exploration.is_proved or outcome.status in (Status.EXHAUSTED, Status.VIOLATION)):
         return False
     has_all_liveness = not any(result.reached_limit for result in exploration.liveness)

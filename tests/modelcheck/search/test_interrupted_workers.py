@@ -36,7 +36,7 @@ def run_with_workers(text, options, wait_for_worker, interrupted_size, monkeypat
         visit(self, current, task, own)
 
     monkeypatch.setattr(runner.Runner, "_visit", interrupt_one_model)
-    monkeypatch.setattr(runner, "_needs_workers", lambda _: True)
+    monkeypatch.setattr(runner, "_needs_workers", lambda *_, **__: True)
     monkeypatch.setattr(background, "_allows_workers", lambda _: True)
     protocol = api.parse(text)
     parallel = Round(lambda agenda: agenda.tasks, plan.UNLIMITED_STAGES, is_parallel=True)

@@ -1,7 +1,10 @@
 """`check` tries each cheap stage before any expensive one, and a spent budget decides nothing."""
 
 import math
+import os
+from concurrent.futures import wait
 from dataclasses import replace
+from functools import partial
 
 import pytest
 
@@ -12,9 +15,13 @@ from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.graphs import samples
 from oneleader.modelcheck.proof.checked_models import prove_models
+from oneleader.modelcheck.search import runner
+from oneleader.modelcheck.search.attempts import try_stages
+from oneleader.modelcheck.search.background import BackgroundExplorer
 from oneleader.modelcheck.search.options import CHECK_ENGINE
 from oneleader.modelcheck.search.plan import CHEAPEST_FIRST
 from oneleader.modelcheck.search.runner import Runner
+from oneleader.modelcheck.search.stages import walks
 from oneleader.modelcheck.search.tasks import Request, Round
 from oneleader.modelcheck.search.verdict import Answer
 from tests.compiler import needs_compiler
@@ -54,7 +61,7 @@ def _few_samples(monkeypatch):
     monkeypatch.setattr(budgets, "WALK_STEPS", 10_000)
 
 
-def check(text, *properties, seconds=math.inf, **changes):
+def check(text, *properties, seconds=math.inf, jobs=1, **changes):
     """Return the verdict and the stages. Every CPU budget of a model's stage is replaced with `seconds`."""
 
     def set_budgets(row):
@@ -65,7 +72,7 @@ def check(text, *properties, seconds=math.inf, **changes):
 
     stages, plan = [], checking.plan_checks(api.parse(text), properties=properties)
     options = replace(plan.options, choice=replace(CHECK_ENGINE, reduced_after=5))
-    options = options.with_run(RunContext(jobs=1, on_stage=stages.append))
+    options = options.with_limits(threads=jobs, run=RunContext(jobs=jobs, on_stage=stages.append))
     request = replace(Request(plan.protocol, plan.checks, options, walks=plan.walks), **changes)
     (verdict,) = Runner(request).run(tuple(map(set_budgets, CHEAPEST_FIRST)))
     return verdict, stages
@@ -92,6 +99,35 @@ def test_dead_end_is_found_before_the_long_search(size, last):
     assert stages[-1].name == last and "exact search" not in [item.name for item in stages]
 
 
+@pytest.mark.parametrize(("size", "last"), [(3, "sampled recovery"), (1, "brief liveness")])
+def test_worker_finds_the_same_dead_end_beside_the_walks(size, last, monkeypatch):
+    def find_after_workers(*arguments):
+        wait(futures)
+        return find_violation(*arguments)
+
+    def start_and_note(workers):
+        start(workers)
+        futures.extend(workers._futures.values())
+
+    text, futures = DIALS.replace("!= 9", f"!= {size}"), []
+    (expected,) = check(text)[0].explorations
+    find_violation, start = walks.find_walk_violation, BackgroundExplorer.start
+    monkeypatch.setattr("threading.enumerate", list)  # The test runner has threads.
+    monkeypatch.setattr(walks, "find_walk_violation", find_after_workers)
+    monkeypatch.setattr(BackgroundExplorer, "start", start_and_note)
+    monkeypatch.setattr(runner, "try_stages", partial(try_stages_before, futures, os.getpid()))
+    verdict, stages = check(text, jobs=2)
+    assert futures and stages[-1].name == last
+    assert (verdict.answer, verdict.explorations[-1].trace) == (Answer.VIOLATED, expected.trace)
+
+
+def try_stages_before(futures, parent, stages, task, options):
+    """Fail if the first process tries a stage after the walks that the workers should have tried."""
+    if os.getpid() == parent and futures and task.entry.is_open:
+        assert "sampled recovery" not in [stage.name for stage in stages]
+    return try_stages(stages, task, options)
+
+
 def test_named_liveness_property_comes_before_safety():
     verdict, stages = check(DIALS, "is_cleared")
     names = [item.name for item in stages]
@@ -105,9 +141,10 @@ def test_last_stages_decide_what_the_budgets_leave_open(size, answer):
     assert verdict.answer is answer and "out of time" in [item.result for item in stages]
 
 
-def test_stored_invariant_is_proved_again_after_an_edit(reused_results):
+@pytest.mark.parametrize("size", [3, 4])
+def test_stored_invariant_is_proved_again_after_an_edit(size, reused_results):
     def check_edit(old, new):
-        text = COUNTERS.replace(old, new)
+        text = COUNTERS.replace(old, new).replace("4 nodes", f"{size} nodes")
         verdict, stages = check(
             text, seconds=0, walks=None, prover=lambda *given: prove_models(api.parse(text), *given)
         )
