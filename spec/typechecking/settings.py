@@ -255,7 +255,8 @@ def read_row(row: syntax.CheckRow, names: Names) -> Row:
 
 
 def _is_founder_count(part: syntax.SizePart, names: Names) -> bool:
-    return part.kind is not None and part.kind.text == FOUNDERS and not {FOUNDERS, FOUNDERS[:-1]} & set(names.ordered)
+    spellings = {FOUNDERS, FOUNDERS.removesuffix("s")}
+    return part.kind is not None and part.kind.text in spellings and spellings.isdisjoint(names.ordered)
 
 
 def _read_founder_count(part: syntax.SizePart, counts: dict[str, tuple[int, ...]], names: Names) -> int:

@@ -23,7 +23,7 @@ action stand if not leads and self in members:
 input add(n: node) if leads:
     members := {self, n}
 leader if leads with token 1, elected by {self}
-check c: 2 nodes, 1 founders
+check c: 2 nodes, 1 founder
 """
 """No handler of a leader reads its members: only `elected by` does."""
 
