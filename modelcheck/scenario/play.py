@@ -38,8 +38,10 @@ from oneleader.modelcheck.traces.shrink import is_hit
 from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.analysis.conditions import conjuncts
+from oneleader.spec.configuration import format_bounds
 from oneleader.spec.protocol import (
     LIVENESS_KINDS,
+    Bound,
     Connective,
     Expression,
     FaultKind,
@@ -175,15 +177,28 @@ class _Player:
 
     def _reach(self, goal: Goal, number: int) -> tuple[Successor, ...]:
         result = reach_condition(self._model, self._state, goal.bind(self._model))
+        bounds = self._format_bounds()
         if result is NoRun.UNREACHABLE:
-            raise _BlockedError("cannot be reached within the bounds")
+            raise _BlockedError(f"cannot be reached within the bounds{bounds and f' {bounds}'}")
         if result is NoRun.UNREACHABLE_WITH_ERRORS:
-            raise _BlockedError("cannot be reached within the bounds, but some runs end in a runtime error")
+            within = f"within the bounds{bounds and f' {bounds}'}"
+            raise _BlockedError(f"cannot be reached {within}, but some runs end in a runtime error")
         if result is NoRun.OVER_BUDGET:
-            raise _BlockedError("was not reached by a limited search; add a step or a nearer condition before it")
+            remedy = "add a step or a nearer condition before it"
+            if bounds:
+                remedy = f"{remedy}, or raise a bound on the first line"
+            raise _BlockedError(f"was not reached by a limited search{bounds and f' with {bounds}'}; {remedy}")
         if not result.is_shortest:
             self._focused_lines.append(number)
         return result.steps
+
+    def _format_bounds(self) -> str:
+        """Return the bounds of a search as the first line would state them, in backquotes, or an empty string."""
+        row, inputs = self._scenario.row, self._model.caps.inputs
+        stated = (bound for bound in row.bounds if not bound.is_on_input)
+        bounds = (*stated, *(Bound(*place, limit) for place, limit in inputs.items()))
+        text = ", ".join(format_bounds(self._scenario.protocol, replace(row, bounds=bounds)))
+        return text and f"`{text}`"
 
     def _report_violation(self, item: CheckedProperty, position: str) -> Regression:
         without = frozenset() if item.declared is None else item.declared.without

@@ -33,7 +33,7 @@ ORIGIN = re.compile(r" \((sent (in|at) [^()]*|lines? [\d, ]+|\d+ steps)\)$")
 """The remark that a chart prints after a step."""
 TIME = re.compile(r"([0-9]{1,9}(?:\.[0-9]{1,9})?) ?(ms|s|min) pass(?:es)?")
 ARGUMENTS = re.compile(r"\((.*)\)")
-POSITIVE = "[1-9][0-9]{0,17}"
+POSITIVE = "[1-9][0-9]*"
 CHOICE = ", choosing "
 
 
@@ -80,7 +80,14 @@ def parse_step(model: Model, line: str) -> WrittenStep:
         for word in re.findall(r"-?\w+", " ".join(words)):
             if not re.fullmatch(pattern, word):
                 raise StepTextError(f"invalid value `{word}`", f"write the values as in `{example}`")
+            if re.fullmatch(f"-?{POSITIVE}", word) and not _can_carry(word):
+                raise StepTextError(f"the number `{word}` is too large", f"the limit is {types.MAX_NUMBER}")
     return WrittenStep(text)
+
+
+def _can_carry(number: str) -> bool:
+    digits = number.removeprefix("-")
+    return len(digits) <= len(str(types.MAX_NUMBER)) and int(digits) <= types.MAX_NUMBER
 
 
 def _parse_time(model: Model, milliseconds: Fraction) -> WrittenStep:

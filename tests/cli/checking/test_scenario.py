@@ -68,6 +68,7 @@ SCENARIOS = {
         1,
         2,
     ),
+    "largest number": (RELAY, ["2 nodes", f"node1: input write({2**63 - 1})"], 0, 1),
     "beyond its own bounds": (RELAY, ["2 nodes, seen <= 3", WRITE, RECEIVE], 3, 1),
     "runtime error": (RELAY, ["2 nodes", "node1: input write(9)", "node2 receives tell(9) from node1"], 1, 2),
     "false guard": (RELAY, ["2 nodes", WRITE, WRITE], 3, 1),
@@ -106,6 +107,7 @@ def test_scenario_is_a_real_run_that_can_be_saved(play, tmp_path, name):
 @pytest.mark.parametrize(
     "line",
     [
+        f"node1: input write({2**63})",
         "node2 recieves tell(1) from node1",
         "node2 receives tell(1, 2) from node1",
         "node2 receives tell(one) from node1",
@@ -225,3 +227,13 @@ def test_wording(tmp_path):
     results.append(run_cli("check", "my.elect", "--find", "node3.sent", "--engine", "python", cwd=tmp_path))
     assert [result.returncode for result in results] == [0, 3, 2, 2, 0]
     assert_golden(ROOT / "tests/cli/golden/scenario.txt", "\n".join(item.stdout or item.stderr for item in results))
+
+
+@pytest.mark.parametrize("steps", [1, 10_000], ids=["limited search", "unreachable"])
+def test_condition_names_the_bound_that_stops_it(play, monkeypatch, steps):
+    monkeypatch.setattr(search, "FIRST_CONDITION_SEARCH_STEPS", steps)
+    monkeypatch.setattr(search, "CONDITION_SEARCH_STEPS", steps)
+    spec = RELAY.replace("seen < 2", "seen < 9")
+    result = play(spec, "2 nodes", "node2.seen == 7")
+    assert result.exit_status == 3 and "write.value <= 2" in result.outcome.reason
+    assert steps == 1 or play(spec, "2 nodes, write.value <= 7", "node2.seen == 7").exit_status == 0
