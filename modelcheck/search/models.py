@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.analysis.compared_constants import find_thresholds
 from oneleader.modelcheck.analysis.dead_messages import observes_network
+from oneleader.modelcheck.analysis.missing_bounds import name_unbounded_rows
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.liveness.models import bounded_response_model
 from oneleader.modelcheck.search.options import Options
@@ -113,7 +114,8 @@ def build_models(protocol: Protocol, check: Check, options: Options, *, merges_o
                 only = names
             else:
                 only = names & selected
-            model = instantiate(protocol, configuration._replace(faults=active_faults), only, stated)
+            with name_unbounded_rows(protocol, check):
+                model = instantiate(protocol, configuration._replace(faults=active_faults), only, stated)
             thresholds = find_thresholds(model.protocol, model.caps) if merges_orders else {}
             assignments = enumerate_given_values(
                 model.protocol, model.sizes, model.caps, configuration.constants, thresholds
