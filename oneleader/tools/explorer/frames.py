@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from msgspec import UNSET, structs
 
 from oneleader.modelcheck.render.report import describe_bounds, describe_model_faults, describe_network
-from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState, State, Successor
+from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState, State, StepKind, Successor
 from oneleader.modelcheck.semantics.properties import (
     FAILURE,
     CheckedProperty,
@@ -25,7 +25,7 @@ from oneleader.modelcheck.traces.describe import (
 )
 from oneleader.modelcheck.traces.explain import explain_conjuncts, explain_standard
 from oneleader.modelcheck.traces.state_table import tabulate_state
-from oneleader.modelcheck.traces.step_text import describe_packet
+from oneleader.modelcheck.traces.step_text import describe_elapsed_time, describe_packet
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.analysis import constants
 from oneleader.spec.analysis.time_assumptions import describe_timing
@@ -70,11 +70,14 @@ def convert_trace(trace: Trace, unjudged: frozenset[str] = frozenset(), *, recor
         return names if down else unjudged
 
     frames = [_build_frame(trace, start_scene(trace), None, trace.start, None, lines, left_out(trace.start))]
-    before = trace.start
+    before, ticks = trace.start, 0
     for number, successor in enumerate(trace.steps, 1):
         after = successor.state or before
         seen = describe_trace_step(trace, number, before, successor)
         frames.append(_build_frame(trace, seen, before, after, successor, lines, left_out(before) | left_out(after)))
+        ticks = 1 + (0 if number - 1 == trace.loop else ticks) if successor.step.kind is StepKind.TICK else 0
+        if ticks:
+            frames[-1] = structs.replace(frames[-1], elapsed=describe_elapsed_time(model, ticks))
         before = after
     source = model.protocol.source
     return Run(
@@ -92,7 +95,9 @@ def convert_trace(trace: Trace, unjudged: frozenset[str] = frozenset(), *, recor
 def convert_for_report(trace: Trace) -> Run:
     """Convert a trace to the frames that a report stores, which have no tables."""
     run = convert_trace(trace)
-    return structs.replace(run, frames=tuple(structs.replace(frame, state=UNSET) for frame in run.frames))
+    return structs.replace(
+        run, frames=tuple(structs.replace(frame, state=UNSET, elapsed=UNSET) for frame in run.frames)
+    )
 
 
 def describe_assumptions(model: Model) -> tuple[str, ...]:

@@ -98,6 +98,8 @@ class Frame(Part, frozen=True):
     lines: tuple[int, ...]
     state: tuple[Table, ...] | msgspec.UnsetType = msgspec.UNSET
     """The tables of all variables. Reports store frames too, and their format does not have this key."""
+    elapsed: str | msgspec.UnsetType = msgspec.UNSET
+    """For a tick, the title of all consecutive ticks up to it. Reports do not have this key either."""
 
 
 class Conclusion(Part, frozen=True):

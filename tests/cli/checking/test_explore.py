@@ -234,3 +234,21 @@ def test_explorer_passes_axe_accessibility_audit(
     assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
     found = Axe().run(page)
     assert found.response["violations"] == [], found.generate_report()
+
+
+@pytest.mark.external("chromium")
+def test_consecutive_ticks_share_a_row(browser: sync_api.Browser, tmp_path: Path) -> None:
+    (tmp_path / "alarm.elect").write_text(
+        "protocol alarm\nprocess node:\n    rung: bool = false\n    timer bell: 5 s\ntimed: tick 1 s\n"
+        "on start: reset bell\non timeout bell: rung := true\nsafety silent: not rung\ncheck quick: 1 node\n"
+    )
+    run_cli("explore", tmp_path / "alarm.elect", "--save", tmp_path / "saved.html")
+    page = open_page(browser, (tmp_path / "saved.html").as_uri())
+    assert page.locator(".chart .title").all_inner_texts()[1:] == ["5 s pass (5 steps)", "node1: timeout bell"]
+    page.get_by_role("button", name="next step").click()
+    page.get_by_text("5 of 6", exact=True).wait_for()
+    page.get_by_role("slider").fill("2")
+    assert page.locator(".chart [aria-current=step] .step").inner_text() == "5"
+    page.get_by_role("button", name="previous step").click()
+    page.get_by_text("0 of 6", exact=True).wait_for()
+    assert page.wrong == []

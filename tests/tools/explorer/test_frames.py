@@ -1,9 +1,11 @@
 import pytest
+from msgspec import UNSET
 
+from oneleader import api
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.typecheck import load
 from oneleader.tools.explorer.executed_lines import map_points_to_lines
-from oneleader.tools.explorer.frames import convert_trace
+from oneleader.tools.explorer.frames import convert_for_report, convert_trace
 from oneleader.tools.explorer.settings import build_setup
 from oneleader.tools.explorer.steps import Replayer
 from tests.support.sweeps import sample_specs
@@ -56,3 +58,12 @@ def test_each_handler_maps_to_its_source_lines(name: str) -> None:
     for handler in protocol.handlers:
         assert handler.span.line in lines[handler.point]
         assert all(text[line - 1].strip() for line in lines[handler.point])
+
+
+def test_tick_has_the_title_of_all_consecutive_ticks() -> None:
+    alarm = "protocol alarm\nprocess node:\n    timer bell: 3 s\ntimed: tick 1 s\non start: reset bell\n"
+    alarm += "on timeout bell: rung := true\nsafety silent: not rung\ncheck quick: 1 node\n"
+    trace = api.check(api.parse(alarm.replace("    timer", "    rung: bool = false\n    timer"))).counterexample.trace
+    titles = [frame.elapsed for frame in convert_trace(trace).frames]
+    assert titles == [UNSET, "1 s passes", "2 s pass (2 steps)", "3 s pass (3 steps)", UNSET]
+    assert {frame.elapsed for frame in convert_for_report(trace).frames} == {UNSET}

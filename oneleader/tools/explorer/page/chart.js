@@ -1,4 +1,4 @@
-// The run as a sequence chart: one row per step, next to the lifelines.
+// The run as a sequence chart: one row per step, or per sequence of ticks, next to the lifelines.
 import { arrowed, draw, make } from "./elements.js";
 
 const HEAD = 15;  // the vertical offset of an arrow from the top of its row
@@ -18,6 +18,11 @@ function arrowInRow(arrow, at) {
         arrow.lost ? draw("text", { x: (from + to) / 2, y: HEAD + 4 }, "✕") : null);
 }
 
+// Whether a frame is a tick that shares its row with the next one. A loop begins with a row of its own.
+export function isMerged(run, number) {
+    return Boolean(run.frames[number]?.elapsed && run.frames[number + 1]?.elapsed) && run.loop !== number;
+}
+
 function row(frame, before, names, at, width) {
     const shown = (before ?? frame).processes;
     const picture = draw("svg", { class: "lines", width, height: "100%", "aria-hidden": "true" },
@@ -29,7 +34,7 @@ function row(frame, before, names, at, width) {
         make("span", { class: "step" }, frame.number ? String(frame.number) : ""),
         make("span", { class: "picture", style: `width:${width}px` }, picture),
         make("span", { class: "words" },
-            make("span", { class: frame.fault ? "title fault" : "title" }, frame.title),
+            make("span", { class: frame.fault ? "title fault" : "title" }, frame.elapsed ?? frame.title),
             small ? make("span", { class: "small" }, small) : null,
             ...frame.notes.map((note) => make("span", { class: `note ${note.tone}` }, note.text))),
     ];
@@ -47,17 +52,19 @@ export function chart(root, run, go) {
     const marker = draw("svg", { width: 0, height: 0, "aria-hidden": "true", class: "marker" },
         draw("defs", {}, draw("marker", { id: "row-head", viewBox: "0 0 10 10", refX: 8, refY: 5, markerWidth: 7, markerHeight: 7, orient: "auto-start-reverse" },
             draw("path", { d: "M0 0 L10 5 L0 10 Z" }))));
-    const rows = run.frames.map((frame, number) => make("li", { class: run.loop !== null && run.loop + 1 === number ? "for-ever" : null },
-        make("button", { type: "button", onclick: () => go(number) }, ...row(frame, run.frames[number - 1], names, at, width))));
+    const ends = [...run.frames.keys()].filter((number) => !isMerged(run, number));  // the last frame of each row
+    const rows = ends.map((number, place) => make("li", { class: run.loop === ends[place - 1] ? "for-ever" : null },
+        make("button", { type: "button", onclick: () => go(number) }, ...row(run.frames[number], run.frames[number - 1], names, at, width))));
     const list = make("ol", { class: "chart", tabindex: -1 }, ...rows);
     root.replaceChildren(marker, heads, list);
     return {
         shown(number) {
+            const current = ends.findIndex((end) => end >= number);
             for (const [place, item] of rows.entries()) {
-                item.firstChild.setAttribute("aria-current", place === number ? "step" : "false");
-                item.classList.toggle("later", place > number);
+                item.firstChild.setAttribute("aria-current", place === current ? "step" : "false");
+                item.classList.toggle("later", place > current);
             }
-            const item = rows[number];
+            const item = rows[current];
             if (list.scrollHeight > list.clientHeight) {
                 list.scrollTop = item.offsetTop - list.clientHeight / 2 + item.clientHeight / 2;
             }

@@ -1,5 +1,5 @@
 // The run player: the stage, the playback controls and the sequence chart.
-import { chart } from "./chart.js";
+import { chart, isMerged } from "./chart.js";
 import { make } from "./elements.js";
 import { stage } from "./stage.js";
 import { stateTables } from "./state.js";
@@ -21,8 +21,8 @@ export function player(root, { moved = () => {}, pick = null, keys = root.ownerD
     const button = (label, said, act) => make("button", { type: "button", title: said, "aria-label": said, onclick: act }, label);
     const play = button("▶", "play", () => (timer ? pause() : start()));
     const controls = make("div", { class: "controls" },
-        button("«", "first step", () => go(0)), button("‹", "previous step", () => go(at - 1)), play,
-        button("›", "next step", () => go(at + 1)), button("»", "last step", () => go(Infinity)), slider, where,
+        button("«", "first step", () => go(0)), button("‹", "previous step", () => go(beside(-1))), play,
+        button("›", "next step", () => go(beside(1))), button("»", "last step", () => go(Infinity)), slider, where,
         make("label", { class: "old" }, old, " show delivered messages"));
     const said = make("p", { class: "now", "aria-live": "polite", tabindex: -1 });
     const tables = make("div", { tabindex: 0, role: "group", "aria-label": "all variables" });
@@ -30,6 +30,13 @@ export function player(root, { moved = () => {}, pick = null, keys = root.ownerD
     root.replaceChildren(scene, aside, said, controls, rows);
     root.after(variables);  // The player has a fixed height, so the table gets a panel of its own.
     let run = null, at = 0, timer = 0, drawn = null, listed = null, picked = "";
+
+    // The frame of the previous or the next row. The slider still reaches every tick.
+    function beside(direction) {
+        let number = at + direction;
+        while (run && isMerged(run, number)) number += direction;
+        return number;
+    }
 
     function pause() {
         clearInterval(timer);
@@ -40,7 +47,7 @@ export function player(root, { moved = () => {}, pick = null, keys = root.ownerD
 
     function start() {
         if (at >= run.frames.length - 1) go(0);
-        timer = setInterval(() => (at < run.frames.length - 1 ? go(at + 1, true) : pause()), BETWEEN);
+        timer = setInterval(() => (at < run.frames.length - 1 ? go(beside(1), true) : pause()), BETWEEN);
         play.textContent = "❙❙";
         play.setAttribute("aria-label", "pause");
     }
@@ -56,13 +63,13 @@ export function player(root, { moved = () => {}, pick = null, keys = root.ownerD
         if (frame.state) tables.replaceChildren(...stateTables(frame, run.frames[at - 1]));
         slider.value = at;
         where.textContent = `${frame.number} of ${run.frames[run.frames.length - 1].number}`;
-        said.textContent = [frame.title, ...frame.notes.map((note) => note.text)].join(": ");
+        said.textContent = [frame.elapsed ?? frame.title, ...frame.notes.map((note) => note.text)].join(": ");
         moved(frame, at);
     }
 
     keys.addEventListener("keydown", (event) => {
         if (event.ctrlKey || event.metaKey || event.altKey || typing(event.target)) return;
-        const moves = { ArrowLeft: () => go(at - 1), ArrowRight: () => go(at + 1), Home: () => go(0), End: () => go(Infinity) };
+        const moves = { ArrowLeft: () => go(beside(-1)), ArrowRight: () => go(beside(1)), Home: () => go(0), End: () => go(Infinity) };
         if (moves[event.key]) {
             event.preventDefault();
             moves[event.key]();
