@@ -106,7 +106,7 @@ def _write_report(
     if out.is_file():
         with handle_output_errors():
             print_prose(load_wording().format(report.claims[0].text))
-            print_prose(*summarize_report(report, measure_terminal(sys.stdout)))
+            print_prose(*summarize_report(report, measure_terminal(sys.stdout), is_for_author=True))
             next_step = f" A reviewer can verify it with: oneleader report --check {shlex.quote(str(out))}"
             print_prose(f"Saved the report to {out}.{next_step if form == HTML else ''}")
     raise Exit(STATUS[report.standing])

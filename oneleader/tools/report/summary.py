@@ -1,4 +1,8 @@
-"""Summarize a report for the terminal. Each assumption and each gap appears in a short form."""
+"""Summarize a report for the terminal.
+
+A reviewer gets a short form of each assumption and gap. The author, who knows the spec, gets only their number for
+the assumptions, and for the gaps that every report has.
+"""
 
 from __future__ import annotations
 
@@ -6,16 +10,18 @@ import textwrap
 from collections import Counter
 from collections.abc import Iterable, Iterator
 
+from oneleader.modelcheck.render.layout import count, join_words
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.spec.formatting.render import sanitize_line
-from oneleader.tools.report.model import ClaimStatus, Report, Text
+from oneleader.tools.report.model import ClaimStatus, Report, Text, get_kind
 from oneleader.tools.report.properties import INVARIANT, PROVED
 from oneleader.tools.report.wording import load_brief_wording
 
 WIDTH = 120
+GENERAL_GAPS = ("not_claimed.implementation", "not_claimed.runtime", "not_claimed.membership")
 
 
-def summarize_report(report: Report, width: int | None = None) -> Iterator[str]:
+def summarize_report(report: Report, width: int | None = None, *, is_for_author: bool = False) -> Iterator[str]:
     """Yield the lines that follow the first claim. The report must have been computed by this build."""
     wording = load_brief_wording()
     for claim in report.claims[1:]:
@@ -29,12 +35,18 @@ def summarize_report(report: Report, width: int | None = None) -> Iterator[str]:
         )
     if report.standing is not ClaimStatus.REFUTED:
         yield from format_list("Properties", _count_results(report), width)
-    if report.standing.holds:
+    if report.standing.holds and not is_for_author:
         yield from format_list("Assumed", (fact.text for fact in report.assumptions), width)
     yield from format_list("Lost guarantees", report.losses, width)
-    yield from format_list("Not claimed", report.not_claimed, width)
+    gaps = [gap for gap in report.not_claimed if not is_for_author or get_kind(gap) not in GENERAL_GAPS]
+    yield from format_list("Not claimed", gaps, width)
     if report.deployment is not None:
         yield from format_list("Configuration warnings", report.deployment.warnings, width)
+    if is_for_author:
+        assumed = len(report.assumptions) if report.standing.holds else 0
+        omitted = {"assumption": assumed, "general limit": len(report.not_claimed) - len(gaps)}
+        counts = join_words(count(number, noun) for noun, number in omitted.items() if number)
+        yield from format_list("Also in the report", [counts], width)
 
 
 def _count_results(report: Report) -> Iterator[str]:
@@ -46,7 +58,7 @@ def _count_results(report: Report) -> Iterator[str]:
             answer = wording.label("result", row.answer)
             scope = f" for {row.where}" if row.where and row.answer != Result.WITNESSED.value else ""
             counts[answer + scope + (f" ({row.remark})" if row.remark else "")] += 1
-    return (f"{count} {result}" for result, count in counts.items())
+    return (f"{number} {result}" for result, number in counts.items())
 
 
 def format_list(title: str, items: Iterable[Text], width: int | None = None) -> list[str]:
