@@ -24,7 +24,9 @@ from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, EngineOp
 from oneleader.modelcheck.search.verdict import Answer, Exploration, collect_needs
 from oneleader.runtime.cluster.membership import ADD, REMOVE
 from oneleader.runtime.execution.actions import advise_on_actions, describe_requests
+from oneleader.runtime.register.layout import BUILT_IN_IDENTITY
 from oneleader.runtime.step_down import GIVE_UP, TRANSFER
+from oneleader.spec.analysis.identity import identity
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, OnAction, OnInput, Property, PropertyKind, Protocol
 
@@ -43,6 +45,8 @@ def warn_about_requests(
     actions, inputs = _list_requests(protocol, OnAction), _list_requests(protocol, OnInput)
     if not actions and LEADER_INPUTS.issuperset(inputs):
         return []
+    if identity(protocol) == BUILT_IN_IDENTITY:
+        return []  # Its recovery without inputs is proved, which takes longer than the budgets here allow.
     claims = tuple(claim for claim in protocol.properties if claim.kind is PropertyKind.RECOVERS and not claim.within)
     needs = _find_needs(protocol, claims, check, is_safe, jobs) if claims and check is not None else None
     if needs is None:

@@ -144,3 +144,13 @@ def test_unsupported_rollback_is_refused_before_any_search(tmp_path, monkeypatch
     done = run_cli("upgrade", "production", tmp_path / "weights.elect")
     assert done.returncode == 2
     assert "--no-back" in done.stderr
+
+
+def test_built_in_register_gets_no_warning_about_its_input(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(unattended, "_find_needs", lambda *_: None)  # The brief searches run out of time.
+    register = api.load("production_register")
+    edited = api.parse(
+        register.source.text.replace("value: nat) if role == leader", "value: nat) if role == leader and term > 1")
+    )
+    warnings = [unattended.warn_about_requests(spec, "spec", spec.checks[0]) for spec in (register, edited)]
+    assert list(map(len, warnings)) == [0, 1]
