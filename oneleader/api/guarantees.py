@@ -19,9 +19,9 @@ from oneleader.modelcheck.proof.trusted.runtime_models.membership_roles import f
 from oneleader.modelcheck.proof.trusted.runtime_models.roles import find_token_variable
 from oneleader.modelcheck.proof.trusted.runtime_models.spec_queries import changes_members
 from oneleader.modelcheck.proof.trusted.runtime_models.term_skipping import list_skipped_variables
-from oneleader.runtime.register.layout import BUILT_IN_IDENTITY
+from oneleader.runtime.register.layout import BUILT_IN_IDENTITY, match_layout
 from oneleader.spec.analysis.identity import identity
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import OnInput, Protocol
 
 if TYPE_CHECKING:
     from oneleader.codegen.python.template_values import RuntimeSupport
@@ -54,7 +54,8 @@ def name_standings(results: Sequence[GuaranteeResult]) -> dict[str, str]:
 def describe_losses(protocol: Protocol, results: Sequence[GuaranteeResult]) -> tuple[str, ...]:
     """Explain each guarantee that the nodes of such a spec would be expected to keep, but do not."""
     optional = _find_optional_variables(protocol) if any(result.loss for result in results) else ()
-    return (*describe_unmet(protocol, results), *describe_confirmations(results, optional))
+    entry = _find_restorable_entry(protocol, results)
+    return (*describe_unmet(protocol, results), *describe_confirmations(results, optional, entry))
 
 
 def describe_node_losses(protocol: Protocol, results: Sequence[GuaranteeResult]) -> tuple[str, ...]:
@@ -62,6 +63,30 @@ def describe_node_losses(protocol: Protocol, results: Sequence[GuaranteeResult])
     if identity(protocol) == BUILT_IN_IDENTITY:
         return tuple(describe_unmet(protocol, results))
     return describe_losses(protocol, results)
+
+
+def describe_peer_restoring(protocol: Protocol, results: Sequence[GuaranteeResult]) -> tuple[str, ...]:
+    """Say how the node of a register gets its entry back after a lost disk. Any other spec has no such line."""
+    if (entry := _find_restorable_entry(protocol, results)) is None:
+        return ()
+    if identity(protocol) == BUILT_IN_IDENTITY:
+        return (f"such a node needs no confirmation: it takes `{entry}` from its peers (model-checked, not proved)",)
+    return (f"`confirm-restored --from-peers` lets such a node take `{entry}` from its peers (not proved)",)
+
+
+def _find_restorable_entry(protocol: Protocol, results: Sequence[GuaranteeResult]) -> str | None:
+    """Return the durable record of a register, if a node has to restore it before it rejoins."""
+    restored = {name for result in results if not result.unmet for name in result.basis.restored}
+    for kind in protocol.kinds:
+        events = (handler.event for handler in protocol.handlers if handler.kind == kind.name)
+        layout = match_layout(
+            [variable.name for variable in kind.variables if variable.durable],
+            [variable.name for variable in kind.variables if variable.output],
+            {event.name: [item.name for item in event.parameters] for event in events if isinstance(event, OnInput)},
+        )
+        if layout is not None and layout.stored in restored:
+            return layout.stored
+    return None
 
 
 def _find_optional_variables(protocol: Protocol) -> set[str]:

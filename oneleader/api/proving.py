@@ -21,7 +21,7 @@ from oneleader.api.errors import (
     require_child_processes,
     require_positive,
 )
-from oneleader.api.guarantees import name_standings, prove_node_guarantees
+from oneleader.api.guarantees import describe_peer_restoring, name_standings, prove_node_guarantees
 from oneleader.api.results import Counterexample, Progress, Result, ignore
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.results import TimelyResult
@@ -198,6 +198,7 @@ class ProofResult(Result):
             verbose=verbose,
             found_count=self.found_count,
             width=width,
+            restoring=describe_peer_restoring(self.proof.original, self.proof.guarantees),
         )
         return self.qualify([*compared, *lines])
 

@@ -205,7 +205,9 @@ def test_prove_and_recheck_end_with_the_verdict(counter: Path, tmp_path: Path) -
     counter.write_text(COUNTER.replace("count <= 5", "count >= 0"), encoding="utf-8")
     proved = run_cli("prove", counter, "--sizes", "2", "--no-search", "--out", tmp_path / "certificate").stdout
     assert "counted (use `oneleader check`)" in unwrap(proved)
-    assert proved.endswith("counter: proved the safety properties for 2 nodes; 1 recovery claim proved for 2 nodes\n")
+    assert proved.endswith(
+        "counter: proved the safety properties for 2 nodes; proved the recovery of counts (2 nodes)\n"
+    )
     rechecked = run_cli("recheck", tmp_path / "certificate").stdout
     assert "which need `oneleader check`: counted" in unwrap(rechecked).partition("Not claimed:")[2]
     assert rechecked.endswith("counter: the certificate holds\n")

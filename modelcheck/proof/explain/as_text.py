@@ -11,6 +11,7 @@ from oneleader.modelcheck.proof.explain.caveats import list_assumptions, list_ga
 from oneleader.modelcheck.proof.explain.counterexamples import ProofFailure, Suggestion
 from oneleader.modelcheck.proof.explain.findings import Announcement, list_proved_names
 from oneleader.modelcheck.proof.explain.lease_advice import describe_lease_templates, iter_clock_advice, lacks_invariant
+from oneleader.modelcheck.proof.explain.recovery_summary import summarize_recovery
 from oneleader.modelcheck.proof.explain.undecided_goals import iter_rewriting_advice
 from oneleader.modelcheck.proof.explain.wording import (
     describe_guarantees,
@@ -29,7 +30,6 @@ from oneleader.modelcheck.proof.trusted.recovery.claims import (
     ELECTION_CLAIMS,
     describe_goal,
     group_goals_by_sizes,
-    summarize_recovery,
 )
 from oneleader.modelcheck.proof.trusted.recovery.schedule import split_goal
 from oneleader.modelcheck.proof.trusted.result import Proof, describe_proof_claims
@@ -69,10 +69,12 @@ def describe_proof(
     verbose: bool = False,
     found_count: int = 0,
     width: int = COLUMNS,
+    restoring: Sequence[str] = (),
 ) -> Iterator[str]:
     """Describe a proof attempt, and end with its verdict. With `verbose`, include the invariant and the formulas.
 
-    `found_count` is the number of clauses from which the user can continue.
+    `found_count` is the number of clauses from which the user can continue, and `restoring` says how a node gets back
+    the data of a lost disk.
     """
     has_proof = _has_proof(proof, failure)
     if verbose and has_proof:
@@ -84,7 +86,7 @@ def describe_proof(
     yield from format_section("Proved", _list_proved(proof) if has_proof else (), width)
     recovered = [(recovery.goal, recovery.size) for recovery in proof.recovery]
     yield from format_section("Recovery", list_recovery(recovered, partial(describe_property, proof.original)), width)
-    yield from format_section("At run time", describe_guarantees(proof.guarantees), width)
+    yield from format_section("At run time", [*describe_guarantees(proof.guarantees), *restoring], width)
     yield from format_in_full("Assumptions", list_assumptions(proof, failure), width)
     yield from format_section("Timers", describe_timers(proof.original), width)
     yield from format_in_full("Not covered", list_gaps(proof, failure), width)
@@ -94,7 +96,13 @@ def describe_proof(
 
 
 def summarize_proof(
-    proof: Proof, failure: ProofFailure | None, warnings: Sequence[str], found_count: int, spec: str, width: int
+    proof: Proof,
+    failure: ProofFailure | None,
+    warnings: Sequence[str],
+    found_count: int,
+    spec: str,
+    width: int,
+    restoring: Sequence[str] = (),
 ) -> Summary:
     """Return the short form of `describe_proof`. `spec` has the arguments that named the spec and its clauses."""
     guarantees = (
@@ -105,7 +113,7 @@ def summarize_proof(
         format_heading(proof.original),
         *format_section("Proved", _summarize_proved(proof) if _has_proof(proof, failure) else (), width),
         *format_section("Recovery", _summarize_recovery(proof), width),
-        *format_section("At run time", guarantees, width),
+        *format_section("At run time", [*guarantees, *restoring], width),
         *format_briefly("Assumptions", list_assumptions(proof, failure), width),
         *format_briefly("Not covered", list_gaps(proof, failure), width),
         *format_warnings(map(str.strip, warnings), warn_of_unproved_exclusion(proof, failure), width),

@@ -12,6 +12,7 @@ from oneleader.modelcheck.proof.explain.wording import (
     NEEDS_CHECK,
     PARTITIONS,
     describe_restriction,
+    join_sizes,
     list_claim_names,
     name_counters,
 )
@@ -86,7 +87,7 @@ def list_gaps(proof: Proof, failure: ProofFailure | None) -> Iterator[Fact]:
     electing = {recovery.size for recovery in proof.recovery if recovery.goal in ELECTION_GOALS}
     missing = [size.description for size in proof.sizes if size.size not in electing]
     if missing and spec.leader is not None:
-        text = "whether a surviving quorum can elect a leader" + (f", for {'; '.join(missing)}" if electing else "")
+        text = "whether a surviving quorum can elect a leader" + (f", for {join_sizes(missing)}" if electing else "")
         text += "" if aided.isdisjoint(ELECTION_GOALS) else " without inputs"
         reason = "" if proof.recovery_gap is None else f", {_explain_recovery_gap(proof, proof.recovery_gap)}"
         yield Fact(text + reason, text)

@@ -12,6 +12,7 @@ from typing import Any
 
 from click.exceptions import Exit
 
+from oneleader.api.guarantees import describe_peer_restoring
 from oneleader.api.proving import (
     FalseClauseError,
     ProofListener,
@@ -152,7 +153,8 @@ def _print(result: ProofResult, request: ProveOptions) -> None:
         print_verdict(result.summarize(verbose=True, width=width))
         return
     arguments = str(request.spec) + (f" --clauses {shlex.quote(str(request.clauses))}" if request.clauses else "")
-    summary = summarize_proof(result.proof, result.failure, result.warnings, result.found_count, arguments, width)
+    proof, restoring = result.proof, describe_peer_restoring(result.proof.original, result.proof.guarantees)
+    summary = summarize_proof(proof, result.failure, result.warnings, result.found_count, arguments, width, restoring)
     show_context(summary.context, trace)
     print_verdict(result.qualify(summary.conclusion))
 

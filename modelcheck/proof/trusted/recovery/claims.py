@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 
 from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER, split_goal
@@ -24,21 +23,12 @@ def describe_recovery(proved: Sequence[tuple[str, int | None]], label: Callable[
 def describe_goal(name: str, label: Callable[[str], str] = str) -> str:
     """Return what a goal claims, with the inputs on which that depends."""
     goal, inputs = split_goal(name)
-    return (ELECTION_CLAIMS.get(goal) or label(goal)) + _describe_inputs(inputs)
+    return (ELECTION_CLAIMS.get(goal) or label(goal)) + describe_inputs(inputs)
 
 
-def _describe_inputs(inputs: Sequence[str]) -> str:
+def describe_inputs(inputs: Sequence[str]) -> str:
     names = " and the input ".join(f"`{item}`" for item in inputs)
     return f", if the application calls the input {names}" if inputs else ""
-
-
-def summarize_recovery(proved: Sequence[tuple[str, int | None]]) -> str:
-    """Summarize the proved goals by their inputs and their sizes, which may be fewer than those of the safety proof."""
-    return "; ".join(
-        f"{number} recovery claim{'s' * (number > 1)} proved for {sizes}{condition}"
-        for sizes, goals in group_goals_by_sizes(proved).items()
-        for condition, number in sorted(Counter(_describe_inputs(split_goal(goal)[1]) for goal in goals).items())
-    )
 
 
 def group_goals_by_sizes(proved: Sequence[tuple[str, int | None]]) -> dict[str, list[str]]:

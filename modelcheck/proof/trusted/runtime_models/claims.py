@@ -61,16 +61,22 @@ def describe_restoring(restored: Sequence[str]) -> str:
     )
 
 
-def describe_confirmations(results: Iterable[GuaranteeResult], optional: Collection[str] = ()) -> Iterator[str]:
-    """Explain why a node rejoins only once its data is confirmed, which may omit the `optional` variables."""
+def describe_confirmations(
+    results: Iterable[GuaranteeResult], optional: Collection[str] = (), from_peers: str | None = None
+) -> Iterator[str]:
+    """Explain why a node rejoins only once its data is confirmed, which may omit the `optional` variables.
+
+    `from_peers` names the entry of a register, which the other nodes can supply.
+    """
     for result in results:
         if not result.unmet and (gap := result.loss) is not None:
             place = f"line {gap.line}: " if gap.line else ""
             remedy = f". To let it rejoin by itself, {gap.remedy}" if gap.remedy else ""
             requested = [name for name in result.basis.restored if name not in optional] or result.basis.restored
+            option = f" To take `{from_peers}` from the other nodes, pass --from-peers." if from_peers else ""
             yield (
                 f"{place}a node that loses its disk waits for `confirm-restored`, because it is not proved that "
-                f"{gap.text}{remedy}. Make sure that {describe_restoring(requested)}"
+                f"{gap.text}{remedy}.{option} Make sure that {describe_restoring(requested)}"
             )
 
 

@@ -5,6 +5,8 @@ from contextlib import nullcontext
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.proof.explain.recovery_summary import summarize_recovery
+from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT
 from tests.modelcheck.proof.controls_support import expect_refutation
 
 pytestmark = pytest.mark.slow
@@ -76,7 +78,15 @@ def test_goal_that_is_proved_for_some_sizes_stays_undecided(tmp_path):
     assert result.to_json()["recovery"] == [{"goal": "finishes", "size": "3"}]
     assert "finishes" in result.not_decided
     assert result.summarize()[-1].endswith(
-        "for 3 and 4 nodes (the spec has no safety property); 1 recovery claim proved for 3 nodes"
+        "for 3 and 4 nodes (the spec has no safety property); proved the recovery of finishes (3 nodes)"
     )
     result.write_certificate(tmp_path / "proof")
     assert "finishes" in api.recheck(tmp_path / "proof").not_decided
+
+
+def test_verdict_names_each_recovery_with_its_sizes():
+    proved = [("follows", 3), ("follows", 4), ("yields", None), ("rests", None), (CAN_ELECT, 3)]
+    assert summarize_recovery(proved) == (
+        "proved the recovery of leader election (3 nodes), of follows (3, 4 nodes) "
+        "and of yields and rests (2 or more nodes)"
+    )

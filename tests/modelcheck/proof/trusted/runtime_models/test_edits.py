@@ -5,7 +5,7 @@ from functools import cache
 
 import pytest
 
-from oneleader.api.guarantees import describe_losses
+from oneleader.api.guarantees import describe_losses, describe_peer_restoring
 from oneleader.modelcheck.proof.search.guarantees.houdini import Search
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import (
     describe_confirmations,
@@ -215,3 +215,14 @@ def test_equal_spec_with_other_lines_gets_its_own_line():
 @pytest.mark.parametrize(("lease", "rejoin", "count"), [(None, None, 2), (5, None, 2), (5, 5, 2), (None, 5, 3)])
 def test_lease_assumes_intact_disks_above_the_size_of_rejoining(lease, rejoin, count):
     assert len(list_assumptions(EXCLUSIVE, {EXCLUSIVE: lease, REJOIN: rejoin})) == count
+
+
+def test_only_a_register_is_told_to_take_its_data_from_the_peers():
+    protocol, results = prove(NEAR_MISSES["up to date"])
+    result = replace(results[REJOIN], basis=replace(results[REJOIN].basis, restored=("stored",)))
+    register = load(ROOT / "spec/protocols/production_register.elect")[0]
+    edited = replace(register, handlers=register.handlers[:-1])
+    assert "--from-peers" in describe_losses(edited, [result])[-1]
+    assert "--from-peers" not in describe_losses(protocol, [result])[-1]
+    lines = [describe_peer_restoring(spec, [result]) for spec in (protocol, register, edited)]
+    assert [["--from-peers" in line for line in own] for own in lines] == [[], [False], [True]]
