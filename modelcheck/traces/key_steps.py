@@ -21,12 +21,25 @@ ALWAYS_LISTED = (StepKind.INPUT, StepKind.RECOVER, StepKind.RESUME, StepKind.HEA
 def list_key_steps(trace: Trace, description: TraceDescription) -> Iterator[tuple[int, str]]:
     """Yield the number and a summary of each new leader, input, fault, and change to what the violated property reads.
 
-    Nothing is yielded for a short run, or for one that violates nothing.
+    If that leaves room, add the messages that have caused the last two of those changes, which show a race. Nothing is
+    yielded for a short run, or for one that violates nothing.
     """
     if trace.violation is None or len(description.scenes) < MIN_SCENES:
         return
+    steps = dict(_iter_effects(trace, description, trace.violation.property))
+    scenes = {scene.number: scene for scene in description.scenes}
+    causes = {}
+    for scene in [scenes[number] for number in steps if not scenes[number].is_fault][-2:]:
+        cause = scene
+        while (sender := scenes.get(cause.sent_in or 0)) is not None and sender.arrow is not None:
+            cause, causes[sender.number] = sender, sender.title
+    has_room = 2 * len(causes | steps) <= len(scenes)
+    yield from sorted((causes | steps if has_room else steps).items())
+
+
+def _iter_effects(trace: Trace, description: TraceDescription, name: str) -> Iterator[tuple[int, str]]:
     model, states = trace.model, trace.states
-    reads = _find_property_reads(model, trace.violation.property)
+    reads = _find_property_reads(model, name)
     for scene in description.scenes:
         before = states[scene.number - 1]
         after = _restrict_changes(model, before, trace.steps[scene.number - 1].state or before, reads)

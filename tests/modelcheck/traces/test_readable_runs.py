@@ -81,3 +81,15 @@ def test_only_a_long_run_has_key_steps(tmp_path):
         run = api.replay_events(api.parse(LONG), tmp_path / "run.txt").counterexample
         assert [number for number, _ in list_key_steps(run.trace, describe_trace(run.trace))] == numbers
     assert_golden(ROOT / "tests/cli/golden/key_steps.txt", "\n\n".join(run.to_text().split("\n\n")[-2:]))
+
+
+def test_key_steps_have_the_messages_that_cause_the_last_change(tmp_path):
+    text = (
+        "protocol relay\nprocess node:\n    noise: bool = false\n    is_told: bool = false\n"
+        "message ask()\nmessage tell()\naction hum: noise := not noise\naction begin: broadcast ask()\n"
+        "on ask() from n: send tell() to n\non tell() from n: is_told := true\nsafety unaware: not is_told\n"
+    )
+    story = ["node1: action begin", "node2 receives ask() from node1", "node1 receives tell() from node2"]
+    (tmp_path / "run.txt").write_text("\n".join(["2 nodes", *["node1: action hum"] * 12, *story]))
+    run = api.replay_events(api.parse(text), tmp_path / "run.txt").counterexample
+    assert [number for number, _ in list_key_steps(run.trace, describe_trace(run.trace))] == [14, 15]
