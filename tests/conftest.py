@@ -31,6 +31,8 @@ os.environ["OPENBLAS_NUM_THREADS"] = "1"
 requests.BUDGET_STEPS = 60
 # The default random walks would compile four more models for each command. `default_walks` restores them.
 budgets.WALK_STEPS = 0
+# So would the search for a counterexample with fewer faults. `simpler_runs` restores it.
+SIMPLER_RUN_STATES, budgets.SIMPLER_RUN_STATES = budgets.SIMPLER_RUN_STATES, 0
 
 register_profiles()
 
@@ -97,6 +99,13 @@ def quickly_compiled() -> Iterator[None]:
 def default_walks(monkeypatch: pytest.MonkeyPatch) -> None:
     """Let the commands of one test take random walks, with a budget that is enough for a small spec."""
     monkeypatch.setattr(budgets, "WALK_STEPS", 200_000)
+
+
+@pytest.fixture
+def simpler_runs(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Let `check` look for a run with fewer faults. Only its budget of states applies, whatever the machine's speed."""
+    monkeypatch.setattr(budgets, "SIMPLER_RUN_STATES", SIMPLER_RUN_STATES)
+    monkeypatch.setattr(budgets, "SIMPLER_RUN_SECONDS", 600.0)
 
 
 @pytest.fixture

@@ -1,0 +1,84 @@
+"""Remember the last counterexample of a spec file, and say at the start of the next `check` whether it still fails.
+
+This only gives early news. The check itself never reads the stored run, so no verdict depends on it.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+import zlib
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+
+from oneleader.api.checking import CheckResult
+from oneleader.cli.output.console import print_note
+from oneleader.modelcheck.base.earlier_runs import Store, is_reuse_enabled
+from oneleader.modelcheck.base.jobs import start_job
+from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
+from oneleader.modelcheck.render.layout import join_words
+from oneleader.modelcheck.search.verdict import Answer
+from oneleader.spec.protocol import Protocol
+
+COUNTEREXAMPLES = Store("counterexamples", max_entries=100)
+REPLAY_SECONDS = 1.8
+"""The wall time of the replay. With the start of the command, the news then comes within three seconds."""
+UNDETERMINED = "it is not determined whether the last counterexample still fails"
+
+
+def load_counterexample(spec: Path) -> str | None:
+    """Return the saved trace of the file's last counterexample, if it has one."""
+    key = _identify(spec)
+    packed = None if key is None else COUNTEREXAMPLES.load(key)
+    return zlib.decompress(base64.b64decode(packed)).decode() if packed else None
+
+
+def update_counterexample(spec: Path, result: CheckResult, *, is_obsolete: bool) -> None:
+    """Store the result's counterexample. Otherwise, forget an obsolete one once the check holds."""
+    if (key := _identify(spec)) is None:
+        return
+    if (run := result.counterexample or result.beyond_bounds) is not None:
+        COUNTEREXAMPLES.save(key, base64.b64encode(zlib.compress(json.dumps(run.to_json()).encode())).decode())
+    elif is_obsolete and result.answer == Answer.HOLDS.value:
+        COUNTEREXAMPLES.save(key, "")
+
+
+def announce_replay(saved: str, protocol: Protocol) -> bool:
+    """Print whether the events of a saved trace still fail, and return whether they do under the spec's assumptions."""
+    news, still_fails = UNDETERMINED, False
+
+    def work(send: Callable[[tuple[str, bool]], None], _: RunContext) -> None:
+        send(_replay(saved, protocol))
+
+    # A replay has no points at which it could be stopped, but its process can be.
+    run = DEFAULT_RUN.within(REPLAY_SECONDS)
+    with suppress(OutOfTimeError), start_job(work, run) as job:
+        if job is not None:
+            news, still_fails = next(job.follow(run), (news, still_fails))
+    print_note(f"{news}; the check follows")
+    return still_fails
+
+
+def _replay(saved: str, protocol: Protocol) -> tuple[str, bool]:
+    from oneleader.modelcheck.replay.regression import ReplayAnswer, replay_events  # msgspec is slow to import.
+    from oneleader.modelcheck.replay.run import ReplayError, find_differing_assumptions
+    from oneleader.modelcheck.replay.trace_writer import TraceError
+
+    try:
+        outcome = replay_events(saved, protocol)
+    except (TraceError, ReplayError) as problem:
+        return f"the last counterexample does not fit the spec any more ({problem})", False
+    if outcome.answer is ReplayAnswer.PASSES:
+        return f"the last counterexample no longer fails ({outcome.reason})", False
+    if outcome.answer is not ReplayAnswer.FAILS:
+        return f"{UNDETERMINED} ({outcome.reason})", False
+    if differences := join_words(find_differing_assumptions(outcome.trace.model, protocol)):
+        scope = f"under its own assumptions, which differ from the spec's in {differences}"
+        return f"the last counterexample still fails {scope}", False
+    return f"the last counterexample still fails ({outcome.reason})", True
+
+
+def _identify(spec: Path) -> str | None:
+    """Return the key of a regular file. A built-in spec never changes, and a pipe has no identity."""
+    return str(spec.resolve()) if is_reuse_enabled() and spec.is_file() else None
