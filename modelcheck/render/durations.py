@@ -16,8 +16,8 @@ def warn_of_durations(trace: Trace | None) -> Iterator[str]:
     if (found := find_contradiction(trace)) is not None:
         yield (
             f"This run contradicts the declared durations: {_describe_timer(found.early)} fires in step {found.step}, "
-            f"but {_describe_timer(found.overdue)} would have fired first. A pause or a slow clock can still cause "
-            "that. To check only the runs that keep to the durations, add `timed:` to the spec."
+            f"but {_describe_timer(found.overdue)} would have fired first. A pause or a slow clock can cause that, "
+            "and other runs may fail without it. To check only those that keep to the durations, add `timed:`."
         )
 
 

@@ -24,6 +24,9 @@ from oneleader.spec.environment import LOSSES
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Network
 
+MAX_QUEUED_STEPS = 12
+"""Queues have far more states than a message set, so a brief search with them would only delay a longer run."""
+
 
 @immutable
 class SimplestRun:
@@ -62,12 +65,14 @@ def find_simplest_run(trace: Trace, options: Options, smaller: Sequence[Model] =
     def search(base: Model, kind: str) -> Trace | bool:
         """Return a run without the fault, or else whether there is certainly none."""
         reduced = _withhold_fault(base, kind, list_used_faults(current.trace), name)
+        has_same_links = reduced.network.is_growing_set == model.network.is_growing_set
+        if not has_same_links and len(current.trace) > MAX_QUEUED_STEPS:
+            return False
         if (result := search_briefly(reduced, brief)) is None or result.outcome is None:
             return False
         if result.trace is not None and result.trace.violation and result.trace.violation.property == name:
             return result.trace
         # Queues have a capacity, so they say nothing about a message set.
-        has_same_links = reduced.network.is_growing_set == model.network.is_growing_set
         return result.outcome.status is Status.EXHAUSTED and has_same_links
 
     try:

@@ -128,6 +128,16 @@ def test_search_over_budget_decides_nothing(tmp_path: Path, monkeypatch: pytest.
     assert simplest_run.find_simplest_run(trace, PYTHON) == simplest_run.SimplestRun(trace)
 
 
+@pytest.mark.parametrize(("limit", "withheld"), [(12, ("loss",)), (1, ())], ids=["short run", "long run"])
+def test_queues_replace_a_message_set_only_for_a_short_run(
+    limit: int, withheld: tuple[str, ...], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    text = LETTERS.format(network="loss, duplication, reordering", text="2 and text != 12")
+    monkeypatch.setattr(simplest_run, "MAX_QUEUED_STEPS", limit)
+    found = simplest_run.find_simplest_run(find_run(tmp_path, text), PYTHON)
+    assert (found.withheld, found.needed) == (withheld, ())
+
+
 def test_timed_run_is_simplified_in_a_model_with_its_own_clocks(tmp_path: Path) -> None:
     timed = SHORTCUT.replace("action warm_up if not is_warm: is_warm := true", "on timeout heat: is_warm := true")
     timed = timed.replace("    is_warm: bool", "    timer heat: 2 s\n    is_warm: bool")
