@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator
+from dataclasses import replace
 
 from oneleader.modelcheck.render.labels import name_property
 from oneleader.modelcheck.render.layout import LABEL_COLUMNS, count, format_section, join_words
+from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.simplest_run import SimplestRun
+from oneleader.modelcheck.traces.durations import find_contradiction
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.traces.used_faults import list_used_faults
+from oneleader.spec.environment import SLOWNESS
 
 
 def format_faults(simplest: SimplestRun, original: Trace, within: str | None, width: int) -> Iterator[str]:
@@ -27,20 +31,30 @@ def format_faults(simplest: SimplestRun, original: Trace, within: str | None, wi
 def _describe_needs(simplest: SimplestRun) -> Iterator[str]:
     used = list_used_faults(simplest.trace)
     if not used:
-        yield "The violation needs no fault."
+        yield _describe_faultless_run(simplest.trace)
         return
     needed, then_needed = ([kind for kind in used if kind in own] for own in (simplest.needed, simplest.then_needed))
     needless = f"no {join_words(simplest.withheld, 'or')}" if simplest.withheld else ""
+    scope = f"{describe_sizes(simplest.trace.model)} and these bounds"  # No other model of the checks was searched.
     if needed:
-        yield f"Within the bounds, the violation needs {join_words(needed)}{f', but {needless}' if needless else ''}."
+        yield f"With {scope}, the violation needs {join_words(needed)}{f', but {needless}' if needless else ''}."
     elif needless:
         yield f"The violation needs {needless}."
     if then_needed:
-        yield f"Without that, it needs {join_words(then_needed)} within the bounds."
+        yield f"Without that, it needs {join_words(then_needed)} with {scope}."
     if replaceable := [kind for kind in used if kind in simplest.replaceable]:
         yield f"This run has {join_words(replaceable)}, which other faults can replace."
     if others := [kind for kind in used if kind not in (*needed, *then_needed, *replaceable)]:
         yield f"It is not determined whether the violation needs the {join_words(others)} in this run."
+
+
+def _describe_faultless_run(trace: Trace) -> str:
+    """Without `timed:`, a pause or a slow clock has no step. It shows only in the order in which timers fire."""
+    model = trace.model
+    slowness = [fault.kind.value for fault in model.faults if fault.kind in SLOWNESS and fault.up_to != 0]
+    if slowness and find_contradiction(replace(trace, model=replace(model, faults=()))) is not None:
+        return f"This run has no fault but {join_words(dict.fromkeys(slowness), 'or')}, which delays a timer."
+    return "The violation needs no fault."
 
 
 def _list_options(trace: Trace, original: Trace, within: str | None) -> Iterator[str]:

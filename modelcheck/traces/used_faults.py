@@ -9,7 +9,8 @@ from oneleader.modelcheck.semantics.model import Name, Packet, StepKind
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.environment import is_covered
-from oneleader.spec.protocol import FaultKind
+from oneleader.spec.protocol import FaultKind, MessageQuantification
+from oneleader.spec.traversal import contains_node
 
 
 def list_used_faults(trace: Trace) -> tuple[str, ...]:
@@ -18,10 +19,20 @@ def list_used_faults(trace: Trace) -> tuple[str, ...]:
     steps = {successor.step.kind.value for successor in trace.steps} | {FaultKind.DRIFT.value}
     faults = (fault.kind for fault in model.faults if fault.up_to != 0 and fault.kind.value in steps)
     of_network = set(_iter_network_faults(trace))
+    if _may_observe_delivered_message(trace):
+        of_network.add("duplication")
     return (
         *dict.fromkeys(kind.value for kind in faults if not is_covered(kind, timed=model.protocol.timed)),
         *(name for name in reversed(model.network.faults) if name in of_network),
     )
+
+
+def _may_observe_delivered_message(trace: Trace) -> bool:
+    """Return whether the violated property reads a message set, in which a copy of each delivered message remains."""
+    model, name = trace.model, trace.violation and trace.violation.property
+    claims = tuple(claim for claim in model.protocol.properties if claim.name == name)
+    has_delivery = any(successor.step.packet is not None for successor in trace.steps)
+    return model.network.is_growing_set and has_delivery and contains_node(claims, MessageQuantification)
 
 
 def _iter_network_faults(trace: Trace) -> Iterator[str]:

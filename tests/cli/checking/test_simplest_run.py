@@ -112,6 +112,24 @@ def test_faults_of_the_network_are_recognized(network: str, text: int, used: tup
     assert list_used_faults(find_run(tmp_path, LETTERS.format(network=network, text=text))) == used
 
 
+def test_delivered_message_that_a_property_sees_in_flight_is_a_duplicate(tmp_path: Path) -> None:
+    text = LETTERS.format(network="loss, duplication, reordering", text=99)
+    text += "safety gone: forall letter(digit) from w to r: r.text != 1 or digit != 1\n"
+    assert list_used_faults(find_run(tmp_path, text)) == ("duplication",)
+
+
+def test_statements_about_faults_have_their_scope(tmp_path: Path) -> None:
+    needless_with_two = ONLY_RESTARTS.replace("count < 2:", "count <= size(node):").replace("1 node", "1, 2 nodes")
+    paused = (
+        "protocol p\nprocess node:\n    late: bool = false\n    timer work: 1 s\n    timer limit: 5 s\nfaults: pause\n"
+        "on start:\n    reset work\n    reset limit\non timeout work: stop limit\non timeout limit: late := true\n"
+        "safety punctual: not late\ncheck quick: 1 node\n"
+    )
+    outputs = (check(tmp_path, text).stdout for text in (needless_with_two, paused, paused.replace("1 s", "9 s")))
+    lines = (line for output in outputs for line in output.splitlines(keepends=True) if line.startswith("Faults:"))
+    assert_golden(Path(__file__).parents[1] / "golden/needed_faults.txt", "".join(lines))
+
+
 def test_needed_fault_keeps_the_run(tmp_path: Path) -> None:
     trace = find_run(tmp_path, ONLY_RESTARTS)
     assert simplest_run.find_simplest_run(trace, PYTHON) == simplest_run.SimplestRun(trace, needed=("restart",))
