@@ -9,9 +9,10 @@ from oneleader.modelcheck.render.layout import LABEL_COLUMNS, format_section
 from oneleader.modelcheck.search.overlap import Overlap, find_overlap
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec import protocol as ir
+from oneleader.spec.environment import may_be_down
 from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
-from oneleader.spec.traversal import find_nodes, find_reads, substitute_self
+from oneleader.spec.traversal import find_nodes, substitute_self
 from oneleader.spec.types import ProcessType
 
 PROPERTY_NAME = "one_at_a_time"
@@ -62,15 +63,12 @@ def format_exclusion(protocol: ir.Protocol, leader: ir.Leader) -> str:
         return next(name for name in chain([stem], (f"{stem}_{n}" for n in count(2))) if name not in taken)
 
     first, second = (ir.Local(-1 - i, choose_name(stem), ProcessType(leader.kind)) for i, stem in enumerate("ab"))
-    kind = protocol.kind(leader.kind)
-    reads = find_reads(protocol, leader.condition)
-    # A crash resets the other variables, which usually ends the leadership.
-    survives_crash = all(item.durable or item.given for item in kind.variables if (kind.name, item.name) in reads)
-    may_be_down = survives_crash and any(fault.kind is ir.FaultKind.CRASH for fault in protocol.faults)
+    # A process that is down does not lead, although the condition may still be true of it.
+    needs_up = may_be_down(protocol.faults, leader.kind)
     conjuncts: list[ir.Expression] = [
         conjunct
         for process in (first, second)
-        for conjunct in (*([ir.IsUp(process)] if may_be_down else []), substitute_self(leader.condition, process))
+        for conjunct in (*([ir.IsUp(process)] if needs_up else []), substitute_self(leader.condition, process))
     ]
     premise = " and ".join(f"({show(item)})" if _needs_parentheses(item) else show(item) for item in conjuncts)
     binder = f"forall {first.name}, {second.name} in {leader.kind}"

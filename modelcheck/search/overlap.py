@@ -26,8 +26,8 @@ from oneleader.modelcheck.semantics.reference import (
     iter_candidate_steps,
     take_initial_step,
 )
-from oneleader.spec.protocol import IN_EVERY_STATE, Leader
-from oneleader.spec.traversal import find_reads
+from oneleader.spec.protocol import IN_EVERY_STATE, Constant, Leader
+from oneleader.spec.traversal import find_reads, walk_with_callees
 from oneleader.spec.types import IntType
 
 PREFERRED_SIZE = 3
@@ -58,7 +58,7 @@ class Overlap(Enum):
 
 
 def find_overlap(models: Sequence[Model]) -> Overlap | None:
-    """Return None if a property forbids two leaders at once, or if none of the models could have two."""
+    """Return None if a property seems to forbid two leaders at once, or if none of the models could have two."""
     leader = models[0].protocol.leader if models else None
     if leader is None:
         return None
@@ -69,22 +69,30 @@ def find_overlap(models: Sequence[Model]) -> Overlap | None:
         return None
     # The properties that exclude some faults have their own models.
     alike = {model.only: model for model in reversed(candidates) if model.sizes == main.sizes}
-    if any(_forbids_overlap(model, leader) for model in alike.values()):
+    answers = [_forbids_overlap(model, leader) for model in alike.values()]
+    if any(answers):
         return None
     with suppress(KeyboardInterrupt):  # The verdict matters more than this advice.
         if any(len(list(iter_leaders(main, state))) > 1 for state in _iter_walked_states(main, start)):
             return Overlap.POSSIBLE
-    return Overlap.NOT_DETERMINED
+    return None if None in answers else Overlap.NOT_DETERMINED
 
 
-def _forbids_overlap(model: Model, leader: Leader) -> bool:
+def _forbids_overlap(model: Model, leader: Leader) -> bool | None:
+    """Return None if a property reads what makes a leader, but no random state has one."""
     if (start := take_initial_step(model).state) is None:
         return False
     rng = Random(1)
-    states = [_draw_state(model, start, rng) for _ in range(SAMPLED_STATES)]
+    constants = (
+        node.value for node in walk_with_callees(model.protocol, leader.condition) if isinstance(node, Constant)
+    )
+    numbers = [number for value in constants if type(value) is int for number in (value, value + 1)]
+    states = [_draw_state(model, start, numbers, rng) for _ in range(SAMPLED_STATES)]
     first, second, *_ = names = model.names[model.kind_index[leader.kind]]
     tokens = {name: [get_leader_token(model, state, name) for state in states] for name in names}
-    if len({*tokens[first], *tokens[second]} - {None}) == 1:
+    drawn_tokens = [token for token in (*tokens[first], *tokens[second]) if token is not None]
+    has_one_token = len(drawn_tokens) >= MIN_EVIDENCE and len(set(drawn_tokens)) == 1
+    if has_one_token or isinstance(leader.token, Constant):
         return True  # Two leaders would share their token.
 
     kind = model.kind_index[leader.kind]
@@ -97,8 +105,15 @@ def _forbids_overlap(model: Model, leader: Leader) -> bool:
         for name in names
         for leads in (False, True)
     }
+    reads = find_reads(model.protocol, leader.condition)
+    relevant = [
+        checked
+        for checked in list_checked_properties(model)
+        if checked.declared is not None and checked.declared.kind in IN_EVERY_STATE
+        if reads & find_reads(model.protocol, checked.declared.expression)
+    ]
     if not all(pools.values()):
-        return False
+        return None if relevant else False
 
     def place(state: State, processes: Iterable[ProcessState]) -> State:
         return state._replace(processes=(*state.processes[:kind], tuple(processes), *state.processes[kind + 1 :]))
@@ -115,17 +130,16 @@ def _forbids_overlap(model: Model, leader: Leader) -> bool:
         )
         return len(pairs) >= MIN_EVIDENCE and all(is_hit_in_state(model, checked, state) for state in merged)
 
-    reads = find_reads(model.protocol, leader.condition)
-    return any(
-        is_falsified_by_rival(checked)
-        for checked in list_checked_properties(model)
-        if checked.declared is not None and checked.declared.kind in IN_EVERY_STATE
-        if reads & find_reads(model.protocol, checked.declared.expression)
-    )
+    return any(map(is_falsified_by_rival, relevant))
 
 
-def _draw_state(model: Model, start: State, rng: Random) -> State:
+def _draw_state(model: Model, start: State, numbers: Sequence[int], rng: Random) -> State:
+    """Return a random state. About half of its numbers are among `numbers`, as far as their types allow."""
+
     def draw_number(limits: IntType | None) -> int:
+        if numbers and rng.random() < 0.5:
+            number = rng.choice(numbers)
+            return max(number, 0) if limits is None else min(max(number, limits.low), limits.high)
         return rng.randint(0, LARGEST_NUMBER) if limits is None else rng.randint(limits.low, limits.high)
 
     def draw_process(name: Name) -> ProcessState:

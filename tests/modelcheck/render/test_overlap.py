@@ -78,3 +78,22 @@ def test_suggested_property_avoids_used_names_and_skips_crashed_processes() -> N
         "up(a_2) and (a_2.a or a_2.b) and up(b_2) and (b_2.a or b_2.b) implies a_2 == b_2"
     )
     assert len(api.parse(f"{protocol.source.text}{declaration}\n").properties) == 2
+
+
+def test_suggested_property_skips_a_crashed_process_whose_reset_variables_make_it_lead() -> None:
+    text = (
+        "protocol p\nprocess node:\n    durable won: bool = false\n    resigned: bool = false\nfaults: crash\n"
+        "action win: won := true\naction resign: resigned := true\nleader if won and not resigned with token 1\n"
+    )
+    protocol = api.parse(text)
+    assert "up(a) and" in format_exclusion(protocol, protocol.leader)
+
+
+@pytest.mark.parametrize("condition", ["rank == 7", "rank > 6", "rank + rank == 14"])
+def test_rare_leader_is_reported_only_without_the_suggested_property(condition: str) -> None:
+    protocol = api.parse(
+        "protocol p\nprocess node:\n    term: nat = 0\n    rank: nat = 0\naction age: term := term + 1\n"
+        f"leader if {condition} with token term\ncheck quick: 2 nodes, term <= 1, rank <= 9\n"
+    )
+    declaration = warn_of_overlap(protocol, list_models(protocol)).declaration
+    assert find_overlap(list_models(api.parse(f"{protocol.source.text}{declaration}\n"))) is None
