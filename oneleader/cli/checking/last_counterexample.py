@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import base64
 import json
+import time
 import zlib
 from collections.abc import Callable
 from contextlib import suppress
@@ -24,7 +25,13 @@ from oneleader.spec.protocol import Protocol
 COUNTEREXAMPLES = Store("counterexamples", max_entries=100)
 REPLAY_SECONDS = 1.8
 """The wall time of the replay. With the start of the command, the news then comes within three seconds."""
+MAX_TIME_SHARE = 0.05
+"""The most of the user's time limit that a replay may take from the check."""
 UNDETERMINED = "it is not determined whether the last counterexample still fails"
+
+
+def has_time_to_replay(deadline: float) -> bool:
+    return MAX_TIME_SHARE * (deadline - time.monotonic()) >= REPLAY_SECONDS
 
 
 def load_counterexample(spec: Path) -> str | None:

@@ -66,6 +66,12 @@ def test_only_the_same_file_is_replayed_and_only_with_reuse(tmp_path: Path, monk
     assert list_notes(check(tmp_path, BROKEN)) == []
 
 
+def test_replay_takes_nothing_from_a_short_time_limit(tmp_path: Path) -> None:
+    check(tmp_path, BROKEN)
+    result = check(tmp_path, BROKEN, "--total-time", "600")
+    assert (result.returncode, list_notes(result)) == (VIOLATED, [])
+
+
 def test_no_build_starts_before_the_replay(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     check(tmp_path, BROKEN)
     builds: list[object] = []
