@@ -70,7 +70,8 @@ class FixedSizeProver:
         sizes = list_unfinished_sizes(self._protocol, self._options, self._assumptions)
         sizes = tuple(size if size.size else replace(size, refused=ONLY_FIXED_SIZES) for size in sizes)
         blank = make_proof(self._protocol, (), sizes, self._assumptions)
-        blank = replace(blank, reduced=self._prove_fewer_properties(run) if self._has_templates else None)
+        fixed = tuple(filter(None, self._options.sizes))
+        blank = replace(blank, reduced=self._prove_fewer_properties(fixed, run) if self._has_templates else None)
         if blank.reduced is not None:
             self._emit(blank)
         elif self._has_templates:  # This takes seconds, whereas giving up on the whole spec can take minutes.
@@ -92,6 +93,11 @@ class FixedSizeProver:
             self._emit(f"{NAME} has found clauses that the language cannot express")
         if self._is_stored and None in self._options.sizes:
             self._extend_to_any_number(run)
+
+    def add_reduced_proof(self, proof: Proof, run: RunContext) -> None:
+        """Add to the proof of another search the properties that the templates prove for any number of processes."""
+        if (reduced := self._prove_fewer_properties(self._options.sizes, run)) is not None:
+            self._emit(replace(proof, reduced=reduced))
 
     def _emit(self, news: News) -> None:
         if isinstance(news, Proof):
@@ -131,7 +137,7 @@ class FixedSizeProver:
             smaller = omit_properties(self._protocol, omitted)
             FixedSizeProver(Attempts(smaller, options, self._assumptions, is_searchable=False), emit).run(run)
 
-    def _prove_fewer_properties(self, run: RunContext) -> Proof | None:
+    def _prove_fewer_properties(self, stored_sizes: tuple[int | None, ...], run: RunContext) -> Proof | None:
         """Leave out the properties on which the most promising search fails, until it proves the others."""
         own = [claim for claim in self._protocol.properties if claim.kind in PROVABLE_KINDS]
         omitted, blamed = {claim.name for claim in own if claim.without}, self._blamed
@@ -145,8 +151,7 @@ class FixedSizeProver:
             with suppress(OutOfTimeError):
                 limited = run.quiet().within_cpu(TEMPLATE_SECONDS)
                 if self._options.reuses_invariant:
-                    fixed = replace(self._options, sizes=tuple(filter(None, self._options.sizes)))
-                    inner.best = prove_from_stored(inner.protocol, fixed, limited)
+                    inner.best = prove_from_stored(inner.protocol, replace(self._options, sizes=stored_sizes), limited)
                     self._is_stored = inner.best is not None
                 if inner.best is None:
                     plan_searches(inner.protocol, inner.assumptions)[0].attempt(inner, limited)

@@ -31,7 +31,7 @@ from oneleader.modelcheck.proof.search.attempts import (
     list_unfinished_sizes,
 )
 from oneleader.modelcheck.proof.search.changing_members import add_own_clauses, changes_members, try_theorem
-from oneleader.modelcheck.proof.search.data_properties import has_data_property
+from oneleader.modelcheck.proof.search.data_properties import has_data_property, suits_data_search
 from oneleader.modelcheck.proof.search.searches import Search, plan_searches
 from oneleader.modelcheck.proof.search.stored_invariants import load_previous_invariant
 from oneleader.modelcheck.proof.search.stored_proofs import has_stored_proof, repeat_stored_proof
@@ -62,6 +62,7 @@ class Induction:
     side: SideSearch
     refute: Refuter | None
     handover: Handover | None
+    has_searched_data: bool = False
 
     @cached_property
     def queue(self) -> list[Search]:
@@ -134,6 +135,16 @@ def _iter_turn(task: Induction, turn: Turn) -> Iterator[Step]:
 
 def _continue_search(task: Induction, run: RunContext) -> Proof | Reason:
     return task.queue[0].attempt(task.attempts, task.side.watch(run))
+
+
+def _search_data_clauses(task: Induction, run: RunContext) -> Reason:
+    task.has_searched_data = True
+    task.side.search_data_clauses(run)
+    return Reason.INCONCLUSIVE
+
+
+def _may_search_data(task: Induction) -> bool:
+    return task.side.is_open and suits_data_search(task.attempts.protocol, task.attempts.assumptions)
 
 
 def _start_ic3(task: Induction, _: RunContext) -> Reason:
@@ -209,6 +220,7 @@ def _try_smallest_size(attempts: Attempts, run: RunContext) -> Proof | Reason:
 START_IC3 = _limit(Strategy(f"starting {NAME} on another core", _start_ic3, lambda task: task.side.can_start))
 """Without a free core, this row is skipped, and the search waits for `RUN_IC3`."""
 RUN_IC3: Step = Strategy(f"turning to {NAME}", _run_ic3, lambda task: task.side.can_start)
+EXAMINE = _limit(Strategy("examining the unfinished proof", _examine, _needs_examination))
 
 PLAN: tuple[Step | Turn, ...] = (
     # The clauses that are already known
@@ -226,11 +238,15 @@ PLAN: tuple[Step | Turn, ...] = (
     Turn(lambda: budgets.FIRST_TURN_SECONDS, lambda task: not task.is_about_data and task.attempts.blamed is None),
     START_IC3,
     _limit(
+        Strategy("searching for an inductive invariant about the spec's data", _search_data_clauses, _may_search_data)
+    ),
+    replace(EXAMINE, applies=lambda task: task.has_searched_data and _needs_examination(task)),
+    _limit(
         replace(RUN_IC3, applies=lambda task: task.is_about_data and task.side.can_start),
         lambda: budgets.FIRST_IC3_SECONDS,
     ),
     Turn(lambda: budgets.SECOND_TURN_SECONDS),
-    _limit(Strategy("examining the unfinished proof", _examine, _needs_examination)),
+    EXAMINE,
     Turn(lambda: budgets.THIRD_TURN_SECONDS),
     _limit(RUN_IC3),
     Turn(lambda: math.inf, lambda task: not task.side.is_complete),

@@ -1,6 +1,6 @@
-"""Run the search without templates on another core or in this process, and collect its results.
+"""Collect the results of the searches that prove one size at a time, on another core or in this process.
 
-The plan in `induction` decides when it starts.
+These are the search for clauses about data, and the search without templates. The plan in `induction` starts them.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ POLL_SECONDS = 0.1
 
 
 class SideSearch:
-    """The search without templates for one group of properties. `proof` is its best result."""
+    """Those searches for one group of properties. `proof` is their best result."""
 
     def __init__(self, attempts: Attempts, run: RunContext) -> None:
         self._attempts = attempts
@@ -49,7 +49,7 @@ class SideSearch:
     @property
     def is_decisive(self) -> bool:
         """Whether no other search could add to its result."""
-        return self._refutation is not None or (self.is_complete and None not in self._attempts.options.sizes)
+        return self._refutation is not None or (self.proof is not None and self.proof.proved)
 
     @property
     def is_wanted(self) -> bool:
@@ -61,8 +61,13 @@ class SideSearch:
 
     @property
     def can_start(self) -> bool:
-        is_open = self.is_wanted and not self._is_started and not self.is_complete and not self._is_needless
-        return is_open and not find_unsupported(self._attempts.protocol)
+        """Whether the search without templates should still start."""
+        return self.is_open and not self._is_started and not find_unsupported(self._attempts.protocol)
+
+    @property
+    def is_open(self) -> bool:
+        """Whether a fixed size remains to be proved."""
+        return self.is_wanted and not self.is_complete and not self._is_needless
 
     @property
     def _is_needless(self) -> bool:
@@ -72,6 +77,20 @@ class SideSearch:
         """Start the search on another core, if one is free."""
         self._worker = self._cleanup.enter_context(start_on_free_core(self._search, self._run))
         self._is_started = self._worker is not None
+
+    def search_data_clauses(self, run: RunContext) -> None:
+        """Run the search for clauses about data. If it proves every fixed size, that ends the other search."""
+        # It imports the native engine, which most proofs do not need.
+        from oneleader.modelcheck.proof.data_proofs import prove_data_properties
+
+        def receive(proof: Proof) -> None:
+            self._receive(proof)
+            if _has_fixed_sizes(proof):
+                self.close()
+
+        prove_data_properties(self._attempts, receive, self.watch(run))
+        if self.proof is not None and self.is_complete and not self.is_decisive and self.proof.reduced is None:
+            FixedSizeProver(self._attempts, self._receive).add_reduced_proof(self.proof, run)
 
     def run_here(self, run: RunContext) -> None:
         """Search in this process. If `run` stops that, the search may be started again."""
@@ -99,7 +118,7 @@ class SideSearch:
     def finish(self, run: RunContext) -> Proof | Reason:
         """Wait for the job, and return the result of the search if the templates have nothing better."""
         attempts = self._attempts
-        if unsupported := find_unsupported(attempts.protocol):
+        if not self.is_complete and (unsupported := find_unsupported(attempts.protocol)):
             run.report(f"{NAME} does not support {unsupported}")
         with suppress(OutOfTimeError):
             while self._collect():

@@ -62,7 +62,9 @@ class ProofOptions:
     """Whether to try the previous invariant on a spec whose counters have become sets."""
     observer: Observer = Observer()
     learns_clauses: bool = True
-    """Whether the search without templates may run."""
+    """Whether the search for clauses about data and the search without templates may run."""
+    uses_built_in_clauses: bool = True
+    """Whether the former may start from the clauses of a built-in election."""
     search_cpu_seconds: float = math.inf
     """The CPU time for the searches, which takes the place of `search_seconds` if the user has no option for that."""
     search_budget: CpuBudget | None = None

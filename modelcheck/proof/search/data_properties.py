@@ -4,9 +4,13 @@ from __future__ import annotations
 
 from functools import lru_cache
 
+from oneleader.modelcheck.proof.search.inference.relational.frame_clauses import is_relational
 from oneleader.modelcheck.proof.search.stored_invariants import ELECTIONS, list_stored_invariants
 from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration
+from oneleader.modelcheck.proof.trusted.networks import holds_on_any_network
+from oneleader.modelcheck.proof.trusted.scope import Assumptions
 from oneleader.spec import protocol as ir
+from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.traversal import find_reads, list_bound_locals, walk_with_callees
 
 
@@ -24,9 +28,22 @@ def find_election_clauses(protocol: ir.Protocol) -> tuple[ClauseDeclaration, ...
 @lru_cache(maxsize=4)
 def has_data_property(protocol: ir.Protocol) -> bool:
     """Return whether an edit of a built-in election relates the processes in a variable of its own."""
-    kinds = (ir.PropertyKind.SAFETY, ir.PropertyKind.STEP)
-    claims = tuple(item for item in protocol.properties if item.kind in kinds and relates_processes(protocol, item))
+    claims = _list_relating(protocol)
     if protocol.timed or not claims or not (clauses := find_election_clauses(protocol)):
         return False
     election = find_reads(protocol, tuple(clause.expression for clause in clauses))
     return not set(find_reads(protocol, claims)) <= set(election)
+
+
+def suits_data_search(protocol: ir.Protocol, assumptions: Assumptions) -> bool:
+    """Return whether a spec is an election that counts votes, with a property that relates its processes."""
+    has_network = assumptions.network.is_growing_set or holds_on_any_network(protocol, assumptions)
+    is_election = protocol.leader is not None and not protocol.timed and not find_founder_variables(protocol)
+    return (
+        is_election and has_network and bool(protocol.checks and _list_relating(protocol) and is_relational(protocol))
+    )
+
+
+def _list_relating(protocol: ir.Protocol) -> tuple[ir.Property, ...]:
+    kinds = (ir.PropertyKind.SAFETY, ir.PropertyKind.STEP)
+    return tuple(item for item in protocol.properties if item.kind in kinds and relates_processes(protocol, item))

@@ -11,7 +11,7 @@ from functools import partial
 from itertools import chain
 from typing import Any
 
-from oneleader.modelcheck.base.budgets import GENERALIZED_SECONDS, STORED_SECONDS
+from oneleader.modelcheck.base.budgets import GENERALIZED_SECONDS, HYPOTHESES_SECONDS, STORED_SECONDS
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
 from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof.search.attempts import (
@@ -26,7 +26,8 @@ from oneleader.modelcheck.proof.search.attempts import (
     make_proof,
     make_setting,
 )
-from oneleader.modelcheck.proof.search.inference.clause_source import FIRST_SIZE
+from oneleader.modelcheck.proof.search.inference.clause_source import FIRST_SIZE, LARGER_SIZE
+from oneleader.modelcheck.proof.search.inference.relational.data.hypotheses import derive_needs
 from oneleader.modelcheck.proof.search.inferred_clauses import keep_well_typed, merge_clauses
 from oneleader.modelcheck.proof.search.open_obligations import (
     guess_implied,
@@ -41,11 +42,13 @@ from oneleader.modelcheck.proof.search.stored_invariants import (
     load_hints,
 )
 from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration, append_clauses
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.obligations import IMPLIED_PREFIX, Uses, list_state_properties
 from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK, holds_on_any_network
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.rewrites.majorities import declare_majorities
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
+from oneleader.modelcheck.proof.trusted.solving.discharge import Needs
 from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProblem, SizeProof, is_hopeless
 from oneleader.modelcheck.proof.trusted.statements import describe_claims_under, extract_claim_names
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
@@ -112,7 +115,6 @@ def prove_with_own_clauses(attempts: Attempts, run: RunContext, hints: SolverHin
         implied = _find_implied_properties(attempts, run)
     else:
         implied = {name for name in clauses if IMPLIED_PREFIX + name in hints.uses}
-    hints = hints or SolverHints()
     proof = _prove_from_clauses(attempts, tuple(name for name in clauses if name not in implied), hints, run)
     if implied and not is_best_possible(proof) and not any(map(_is_refuted, proof.sizes)):
         # The solver may need these properties as lemmas.
@@ -144,8 +146,29 @@ def _find_implied_properties(attempts: Attempts, run: RunContext) -> set[str]:
     return guess_implied(setting, others, min(attempts.options.seconds, 1.0), run)
 
 
-def _prove_from_clauses(attempts: Attempts, clauses: tuple[str, ...], hints: SolverHints, run: RunContext) -> Proof:
-    protocol, assumptions = attempts.protocol, attempts.assumptions
+def _derive_needs(attempts: Attempts, clauses: tuple[str, ...], run: RunContext) -> Needs | None:
+    """Return the hypotheses of each goal, if the clauses of an election are too hard without them and are inductive."""
+    protocol, assumptions, largest = (
+        attempts.protocol,
+        attempts.assumptions,
+        max(size or 0 for size in attempts.options.sizes),
+    )
+    is_supported = protocol.leader is not None and assumptions.network.is_growing_set and not attempts.known
+    if largest <= FIRST_SIZE or not is_supported or not _has_quorums_of_messages(attempts):
+        return None
+    run.report("finding out in small worlds which clauses each goal needs")
+    settings = [make_setting(protocol, size, assumptions) for size in (FIRST_SIZE, LARGER_SIZE)]
+    with suppress(UnprovableError, OutOfTimeError):
+        return derive_needs(settings, clauses, run.within_cpu(HYPOTHESES_SECONDS))
+    run.check()
+    return None
+
+
+def _prove_from_clauses(
+    attempts: Attempts, clauses: tuple[str, ...], hints: SolverHints | None, run: RunContext
+) -> Proof:
+    protocol, assumptions, is_stored = attempts.protocol, attempts.assumptions, hints is not None
+    hints = hints or SolverHints()
     if hints.clauses:
         stated = {claim.name for claim in list_state_properties(make_setting(protocol, None, assumptions))}
         clauses = tuple(dict.fromkeys((*(name for name in hints.clauses if name in stated), *clauses)))
@@ -157,7 +180,16 @@ def _prove_from_clauses(attempts: Attempts, clauses: tuple[str, ...], hints: Sol
             solved[size.size] = size
             attempts.options.observer.on_proof(make_proof(protocol, clauses, tuple(solved.values()), assumptions))
 
-        return discharge_sizes(protocol, clauses, attempts.options, assumptions, run, None, record, known_uses)
+        options = attempts.options
+        if is_stored or (needs := _derive_needs(attempts, clauses, run)) is None:
+            return discharge_sizes(protocol, clauses, options, assumptions, run, None, record, known_uses)
+        fixed = replace(options, sizes=tuple(filter(None, options.sizes)))
+        results = discharge_sizes(protocol, clauses, fixed, assumptions, run, needs, record)
+        if None in options.sizes:
+            results += discharge_sizes(
+                protocol, clauses, replace(options, sizes=(None,)), assumptions, run, None, record
+            )
+        return tuple(sorted(results, key=lambda result: options.sizes.index(result.size)))
 
     sizes = solve(hints.uses)
     if only_implications_fail(sizes) and (obligations := list_open_obligations(sizes)):

@@ -7,7 +7,7 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.scheduler import Reason
-from oneleader.modelcheck.proof import induction
+from oneleader.modelcheck.proof import data_proofs, induction
 from oneleader.modelcheck.proof.fixed_sizes import FixedSizeProver
 from oneleader.modelcheck.proof.search.attempts import Attempts, ProofOptions
 from oneleader.modelcheck.proof.search.data_properties import has_data_property
@@ -44,6 +44,8 @@ def test_only_an_edit_with_data_has_a_data_property(spec, expected):
     ("spec", "first"), [(FRESHEST, "without templates"), ("raft", "templates")], ids=["data", "raft"]
 )
 def test_templates_go_first_unless_the_property_is_about_data(spec, first, monkeypatch):
+    monkeypatch.setattr(data_proofs, "prove_data_properties", lambda *_: None)
+
     def stop_with(name):
         def stop(*_):
             raise KeyboardInterrupt(name)

@@ -12,7 +12,6 @@ from typing import Any
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.search.inference.atom import (
-    Sample,
     conjoin_expressions,
     disjoin_expressions,
     equality,
@@ -90,9 +89,6 @@ class CountingClauses(ClauseSource):
         return ()
 
     def learn(self, state: State, model: Truths, *, is_deep: bool) -> None:
-        pass
-
-    def add_sample(self, sample: Sample) -> None:
         pass
 
     def holds(self, clause: Any) -> bool:

@@ -157,14 +157,15 @@ class BackwardSearch:
         Raises:
             OutOfTimeError: The deadline has passed.
         """
-        while aim := next(
-            (hypothesis for hypothesis in self.list_needed_goals() if hypothesis not in self.proved), None
-        ):
+        while aim := self._choose_goal():
             reached()
             if not self._show(aim) and isinstance(aim, Goal):
                 return aim
         reached()
         return None
+
+    def _choose_goal(self) -> ProofGoal | None:
+        return next((aim for aim in self.list_needed_goals() if aim not in self.proved), None)
 
     def minimize_hypotheses(self) -> None:
         """Minimize the hypotheses of each step, because many hypotheses slow down the SMT solver.
@@ -323,6 +324,16 @@ class BackwardSearch:
 
     def _block_cti(self, world: WorldQueries, model: Truths, rank: Rank) -> bool:
         """Add hypotheses that exclude the pre-state of a CTI, and return whether there were any."""
+        self._count_cti()
+        excluding = [
+            item for item in self.source.find_excluding_clauses(world.before, model, rank) if item not in self.tried
+        ]
+        new = sorted(excluding, key=self.source.weigh)[:MAX_CLAUSES_PER_CTI]
+        self.tried |= {hypothesis: number for number, hypothesis in enumerate(new, self.numbered)}
+        self.numbered += len(new)
+        return bool(excluding)
+
+    def _count_cti(self) -> None:
         self._require_progress()
         self.states += 1
         if self.states % CTIS_PER_REPORT == 0:
@@ -331,13 +342,6 @@ class BackwardSearch:
             self.run.report(
                 f"examined {self.states} counterexamples to induction; {left} of {len(needed_goals)} clauses remain"
             )
-        excluding = [
-            item for item in self.source.find_excluding_clauses(world.before, model, rank) if item not in self.tried
-        ]
-        new = sorted(excluding, key=self.source.weigh)[:MAX_CLAUSES_PER_CTI]
-        self.tried |= {hypothesis: number for number, hypothesis in enumerate(new, self.numbered)}
-        self.numbered += len(new)
-        return bool(excluding)
 
     def _require_progress(self) -> None:
         if self.patience == math.inf:
@@ -359,7 +363,9 @@ class BackwardSearch:
                 return False
             return (_is_deep(aim) or not _is_deep(part)) and world.is_broken(part, model)
 
-        dropped = {aim, *filter(is_refuted, self.tried)}
+        self._drop_parts({aim, *filter(is_refuted, self.tried)})
+
+    def _drop_parts(self, dropped: set[InvariantPart]) -> None:
         self.tried = {item: number for item, number in self.tried.items() if item not in dropped}
         for other, used in self.used.items():
             for place in [place for place, parts in used.items() if not dropped.isdisjoint(parts)]:

@@ -9,7 +9,6 @@ from bisect import bisect_right
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
 
-from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.search.circuit_solver import CircuitSolver
 from oneleader.modelcheck.proof.trusted.encode.grounding.propositional import TRUE_LITERAL, CnfBuilder
 from oneleader.modelcheck.proof.trusted.encode.logic import Term
@@ -29,10 +28,10 @@ class OrderEncodingBuilder(CnfBuilder):
         setting: Setting,
         numbers: Sequence[int],
         ranges: Mapping[str, Sequence[int]],
-        run: RunContext = DEFAULT_RUN,
+        solver: CircuitSolver,
     ) -> None:
         super().__init__(setting)
-        self.numbers, self._ranges, self.solver = numbers, ranges, CircuitSolver(run)
+        self.numbers, self._ranges, self.solver = numbers, ranges, solver
         self._within: dict[Term, list[int]] = {}
         self._compared: dict[tuple[Term, Term, int], int] = {}
 

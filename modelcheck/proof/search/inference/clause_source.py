@@ -8,13 +8,14 @@ from enum import IntEnum
 from typing import Any
 
 from oneleader.modelcheck.proof.search.inference.atom import Sample
+from oneleader.modelcheck.proof.search.inference.relational.data.clause import DataClause
 from oneleader.modelcheck.proof.search.inference.relational.frames import Clause
 from oneleader.modelcheck.proof.search.inference.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.search.inference.small_state import State
 from oneleader.modelcheck.proof.search.inference.small_world import Truths
 from oneleader.modelcheck.proof.search.inference.templates.shapes import Candidate
 
-InvariantPart = Clause | Candidate | Lemma | str
+InvariantPart = Clause | DataClause | Candidate | Lemma | str
 """A part of an invariant. A property is represented by its name."""
 FIRST_SIZE, SINGLE_PROCESS, LARGER_SIZE = 3, 1, 4
 """The sizes of the small worlds, in order.
@@ -79,9 +80,8 @@ class ClauseSource(ABC):
     def learn(self, state: State, model: Truths, *, is_deep: bool) -> None:
         """Take a state to be reachable. `is_deep` tells whether deep hypotheses also failed to exclude it."""
 
-    @abstractmethod
-    def add_sample(self, sample: Sample) -> None:
-        """Add a reachable state to the known states."""
+    def add_sample(self, sample: Sample) -> None:  # noqa: B027
+        """Add a reachable state to the known states, unless the source has samples of another kind."""
 
     @abstractmethod
     def holds(self, clause: Any) -> bool:

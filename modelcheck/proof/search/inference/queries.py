@@ -32,17 +32,19 @@ ANY_STATE = ""
 
 
 class WorldQueries:
-    """A small world, with a cache of the literals that have been queried in it."""
+    """A small world, with a cache of the literals that have been queried in it. Only clauses need a `source`."""
 
-    def __init__(self, world: SmallWorld, source: ClauseSource) -> None:
+    def __init__(self, world: SmallWorld, source: ClauseSource | None = None) -> None:
         self.world, self._source = world, source
         self.before, self.after = State(world, world.before), State(world, world.after)
-        source.prepare(self.before)
-        source.prepare(self.after)
+        if source is not None:
+            source.prepare(self.before)
+            source.prepare(self.after)
         self._properties = {claim.name: claim for claim in list_state_properties(world.setting)}
         self._of_steps = {claim.name: claim for claim in list_step_goals(world.setting)}
         self._supposed: dict[InvariantPart, int] = {}
         self._broken: dict[InvariantPart, int] = {}
+        self._read_symbols: dict[InvariantPart, frozenset[str]] = {}
         self._cores: dict[tuple[int, ...], list[set[int]]] = {}
         """The unsat cores found for each violation. Refuting one again can take as long as the first time."""
 
@@ -57,10 +59,11 @@ class WorldQueries:
             return
         if isinstance(aim, Lemma) and aim.is_assumed:
             return
-        reads = frozenset() if isinstance(aim, Goal) else self._reads(aim)
+        if not isinstance(aim, Goal) and aim not in self._read_symbols:
+            self._read_symbols[aim] = self._reads(aim)
         for at, step in enumerate(world.steps):
             if not isinstance(aim, Goal):
-                if step.changes is None or step.changes & reads:
+                if step.changes is None or step.changes & self._read_symbols[aim]:
                     yield at, step.name, [step.taken, -step.fails, self.broken(aim)]
             elif aim.name == FAILURE:
                 yield at, step.name, [step.taken, step.fails]
@@ -107,6 +110,7 @@ class WorldQueries:
                 return state.among_the_nearest(quantify_over_self(claim.expression, claim.about))
             return self.world.literal(claim.holds(state.view))
         if not isinstance(part, Lemma):
+            assert self._source is not None
             return self._source.encode(part, state)
         is_spared = part.is_deep if is_asked else part.has_origin
         return state.among_the_nearest(part.expression) if is_spared else state.literal(part.expression)

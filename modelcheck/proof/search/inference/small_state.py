@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import product
 from typing import assert_never
@@ -61,6 +61,19 @@ class State:
     def encode_tables(self) -> None:
         """Encode the literals that `tables` reads. This must precede the query whose model is decoded."""
         self._reading = [self._read(fact) for fact in self._facts]
+
+    def list_instances(self, fact: Fact, wanted: Collection[int]) -> list[tuple[Bindings, int]]:
+        """Return the possible values of the `wanted` variables of a fact, each with the literal that it is present."""
+        relevant = {at: local.identity for at, local in enumerate(fact.bound) if local.identity in wanted}
+        alike: dict[tuple[Symbolic, ...], list[int]] = {}
+        for item in self._instances[fact.name]:
+            alike.setdefault(tuple(item.values[at] for at in relevant), []).append(-item.is_present)
+        all_of, names = self.world.clauses.all_of, relevant.values()
+        return [(dict(zip(names, values, strict=True)), -all_of(absent)) for values, absent in alike.items()]
+
+    def list_free_variables(self, expression: ir.Expression) -> tuple[int, ...]:
+        """Return the identities of the variables on which the literal of a condition may depend."""
+        return self._shape_of(expression)[1]
 
     def among_the_nearest(self, expression: ir.Expression) -> int:
         """Return the literal that a universal condition holds for the processes outside `SmallWorld.further`."""
@@ -196,7 +209,7 @@ class State:
         return tables
 
     def _iter_instances(self, fact: Fact) -> Iterator[_Instance]:
-        setting, slots = self.world.setting, self.world.slots
+        setting = self.world.setting
         count = 1 if fact.form in (Form.PROCESS, Form.LED) else 2
         for processes in product(*(setting.processes[kind_of(local.type)] for local in fact.bound[:count])):
             match fact.form:
@@ -208,14 +221,12 @@ class State:
                     yield _Instance(processes, is_member)
                 case Form.MESSAGE | Form.LED:
                     symbol = "led" if fact.form is Form.LED else f"sent/{fact.declared_name}"
-                    for slot in slots[symbol]:
+                    for slot, is_present in self.world.iter_rows(symbol, self.view, processes):
                         columns, carried = (term for term in slot if term.sort != POSITION), []
                         for local in fact.bound[count:]:
                             parts = tuple(next(columns) for _ in setting.columns(local.type))
                             carried.append(from_columns(setting, parts, local.type))
-                        yield _Instance(
-                            (*processes, *carried), self.world.literal(self.view(symbol, (*processes, *slot)))
-                        )
+                        yield _Instance((*processes, *carried), is_present)
                 case _:
                     assert_never(fact.form)
 

@@ -16,6 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.proof.search.circuit_solver import CircuitSolver
 from oneleader.modelcheck.proof.search.inference.any_quorums import iter_intersection_axioms, list_possible_quorums
 from oneleader.modelcheck.proof.search.inference.bounded_numbers import OrderEncodingBuilder
 from oneleader.modelcheck.proof.trusted.encode import logic
@@ -70,7 +71,7 @@ class SmallWorld:
     ) -> None:
         self.setting = setting
         self._run = run
-        self.clauses = OrderEncodingBuilder(setting, numbers, _list_clock_ranges(setting), run)
+        self.clauses = self._create_builder(numbers)
         slot_count = max(PAYLOAD_SLOTS, min(slot_count, len(numbers)))  # The slots of tokens need distinct numbers.
         self.slots: dict[str, list[Payload]] = {}
         """For each relation, the payloads that it may hold in addition to its processes."""
@@ -79,21 +80,12 @@ class SmallWorld:
         for name, symbol in setting.symbols.items():
             if name == "led" or is_message_symbol(name):
                 sorts = symbol.arguments[1 if name == "led" else 2 :]
-                self.slots[name] = self.slots[POST_STATE_PREFIX + name] = [
-                    tuple(logic.apply(f"slot/{name}/{slot}/{at}", sort) for at, sort in enumerate(sorts))
-                    for slot in range(slot_count if sorts else 1)
-                ]
+                self.slots[name] = self.slots[POST_STATE_PREFIX + name] = self._list_slots(name, sorts, slot_count)
                 self._meanings |= {
                     relation: partial(self._is_held, relation) for relation in (name, POST_STATE_PREFIX + name)
                 }
         self._plain: dict[logic.Term, logic.Term] = {}
         self.quorums = {name: list_possible_quorums(setting, system) for name, system in setting.quorum_systems.items()}
-        for name, system in setting.quorum_systems.items():
-            self._meanings[system.sort] = partial(self._holds_a_quorum, name)
-        for axiom in iter_intersection_axioms(setting):
-            self.clauses.require(axiom)
-        for first, *others in self.slots.values():
-            self._break_slot_symmetry(first, others)
         self.before: View = base_view(setting)
         self.after: View = lambda symbol, arguments: logic.apply(
             POST_STATE_PREFIX + symbol, setting.symbols[symbol].result, *arguments
@@ -106,16 +98,40 @@ class SmallWorld:
         A chain of origins ends among a few processes, but a solver cannot rely on that for an arbitrary number. No
         statement that needs an origin is therefore made about these processes.
         """
+        self.steps = self._encode_transitions()
+
+    def _create_builder(self, numbers: Sequence[int]) -> OrderEncodingBuilder:
+        return OrderEncodingBuilder(self.setting, numbers, _list_clock_ranges(self.setting), CircuitSolver(self._run))
+
+    def _list_slots(self, name: str, sorts: tuple[str, ...], count: int) -> list[Payload]:
+        return [
+            tuple(logic.apply(f"slot/{name}/{slot}/{at}", sort) for at, sort in enumerate(sorts))
+            for slot in range(count if sorts else 1)
+        ]
+
+    def _encode_transitions(self) -> list[Step]:
+        """Add the constraints on quorums and states, and return the steps."""
+        setting = self.setting
+        for name, system in setting.quorum_systems.items():
+            self._meanings[system.sort] = partial(self._holds_a_quorum, name)
+        for axiom in iter_intersection_axioms(setting):
+            self.clauses.require(axiom)
+        for first, *others in self.slots.values():
+            self._break_slot_symmetry(first, others)
         history = make_history_claim(setting)
         for claim in (*list_well_formedness_claims(setting), *([history] if history else [])):
             self.clauses.add(self.literal(claim.holds(self.before)))
         if history is not None:
             self.clauses.add(self.literal(history.holds(self.after)))  # reserves a slot for a new token
         start, fails = initial_view(setting)
-        self.steps = [
+        return [
             self._encode_step(INITIAL_STEP_NAME, start, logic.TRUE, fails, None),
             *map(self._encode_unit, encode_steps(setting, self.before)),
         ]
+
+    def iter_rows(self, symbol: str, view: View, processes: tuple[logic.Term, ...]) -> Iterator[tuple[Payload, int]]:
+        """Yield each payload that a relation may hold for some processes, with the literal that it does."""
+        return ((slot, self.literal(view(symbol, (*processes, *slot)))) for slot in self.slots[symbol])
 
     def literal(self, formula: logic.Term) -> int:
         return self.clauses.literal(logic.unfold_definitions(self._expand_quantifiers(formula), self._meanings))

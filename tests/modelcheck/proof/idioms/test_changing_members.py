@@ -180,13 +180,14 @@ def test_one_leader_per_term_is_reported_although_other_properties_stay_open():
 
 @pytest.mark.parametrize("is_weaker", [False, True])
 def test_proof_from_the_theorem_is_not_claimed_for_a_weaker_network(is_weaker, monkeypatch):
-    def fail_after_theorem(attempts, run):
+    def fail_after_theorem(task, run):
+        attempts = task.attempts
         protocol, assumptions = attempts.protocol, attempts.assumptions
         attempts.reduced = make_proof(protocol, (), (), assumptions)
         network = WEAKEST_NETWORK if is_weaker else assumptions.network
         return make_proof(protocol, (), (SizeProof(3, "3 nodes", (), "open"),), replace(assumptions, network=network))
 
-    monkeypatch.setattr(induction, "_plan_induction", lambda *_: [Strategy("failing", fail_after_theorem)])
+    monkeypatch.setattr(induction, "PLAN", [Strategy("failing", fail_after_theorem)])
     proof = prove(api.parse(SPECS["members"]), replace(PATIENT, network=replace(WEAKEST_NETWORK, duplication=False)))
     assert not proof.proved
     assert (proof.reduced is None) is is_weaker

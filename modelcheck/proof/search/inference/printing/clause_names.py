@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import assert_never
 
+from oneleader.modelcheck.proof.search.inference.relational.data.clause import DataClause
 from oneleader.modelcheck.proof.search.inference.relational.fact import Fact, Form
 from oneleader.modelcheck.proof.search.inference.relational.frames import Clause
 from oneleader.modelcheck.proof.search.inference.relational.lease_timers import ClockType
@@ -21,10 +22,12 @@ STOP_WORDS = frozenset(("a", "an", "is", "it", "its", "one", "that", "the"))
 """Words that are omitted from names."""
 
 
-def describe_part(part: Clause | Candidate | Lemma) -> tuple[str, str]:
+def describe_part(part: Clause | DataClause | Candidate | Lemma) -> tuple[str, str]:
     """Return a name and a description for a part of an invariant."""
     if isinstance(part, Lemma):
         return slugify(part.name), part.role
+    if isinstance(part, DataClause):
+        return _describe_data_clause(part)
     if isinstance(part, Clause):
         names = [name for at in sorted(part.spoken) for name in _iter_names(part.frame.values[at])]
         facts = [fact.declared_name or "led" for fact in part.frame.facts if fact.form is not Form.PROCESS]
@@ -35,6 +38,19 @@ def describe_part(part: Clause | Candidate | Lemma) -> tuple[str, str]:
         is_pair = len(set(facts)) < len(facts)
     words = (*dict.fromkeys(facts), "pair" if is_pair else "", " and ".join(dict.fromkeys(names)) or "processes")
     return slugify(" ".join(words)), f"a condition on {_join_words(names) or 'the processes'} for {subjects}"
+
+
+def _describe_data_clause(clause: DataClause) -> tuple[str, str]:
+    atoms, facts = [atom for atom, _ in clause.conditions], clause.frame.facts
+    plain = [name for atom in atoms if not atom.meaning for name in _iter_names(atom.expression)]
+    names = plain or [name for atom in atoms for name in _iter_names(atom.expression)]
+    subjects = _join_words(_describe_fact(fact) for fact in facts)
+    subjects = f"each pair of {subjects}s" if len(facts) == 2 and facts[0].name == facts[1].name else f"each {subjects}"
+    relations = dict.fromkeys(fact.declared_name or "led" for fact in facts if fact.form is not Form.PROCESS)
+    meanings = [atom.meaning for atom in atoms if atom.meaning]
+    suffix = "" if not meanings else "quorum" if meanings[0].startswith("a quorum") else "origin"
+    name = slugify(" ".join((*relations, " and ".join(dict.fromkeys(names)) or "processes", suffix)))
+    return name, ": ".join((f"a condition on {_join_words(names) or 'the processes'} for {subjects}", *meanings))
 
 
 def slugify(text: str) -> str:

@@ -7,6 +7,7 @@ from itertools import chain, count
 
 from oneleader.modelcheck.proof.search.inference.printing.clause_names import describe_part
 from oneleader.modelcheck.proof.search.inference.printing.clause_text import ClauseWriter, candidate_to_expression
+from oneleader.modelcheck.proof.search.inference.relational.data.clause import DataClause
 from oneleader.modelcheck.proof.search.inference.relational.frames import Clause
 from oneleader.modelcheck.proof.search.inference.relational.lease_timers import restore_elapsed
 from oneleader.modelcheck.proof.search.inference.relational.lemmas import Lemma
@@ -18,7 +19,10 @@ from oneleader.spec.typechecking.names import BUILT_IN, RESERVED, STANDARD_PROPE
 
 
 def declare_part(
-    protocol: Protocol, taken: Collection[str], part: Clause | Candidate | Lemma, without: frozenset[FaultKind]
+    protocol: Protocol,
+    taken: Collection[str],
+    part: Clause | DataClause | Candidate | Lemma,
+    without: frozenset[FaultKind],
 ) -> ClauseDeclaration:
     """Build the declaration of a part of an invariant, with a name that is neither in `taken` nor in the spec."""
     unusable = {*taken, *RESERVED, *BUILT_IN, *STANDARD_PROPERTIES, LEADERS_ARE_RECORDED, MINORITY_CANNOT_ELECT}

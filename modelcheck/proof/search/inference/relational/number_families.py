@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import lru_cache
 from itertools import starmap
 
@@ -61,8 +61,8 @@ def _find_families(protocol: Protocol) -> Mapping[Place, frozenset[Place]]:
     return families
 
 
-def _iter_linked_places(protocol: Protocol) -> Iterator[set[Place]]:
-    """Yield the places that each assignment, message argument and comparison involves."""
+def make_locator(protocol: Protocol) -> Callable[[ir.Expression], set[Place]]:
+    """Return a function that lists the places whose numbers an expression of the spec uses."""
     receipts: tuple[ir.OnMessage | ir.MessageQuantification, ...] = (
         *find_nodes(protocol.handlers, ir.OnMessage),
         *find_nodes(protocol.properties, ir.MessageQuantification),
@@ -78,7 +78,12 @@ def _iter_linked_places(protocol: Protocol) -> Iterator[set[Place]]:
         variables = {(kind_of(part.process.type), part.variable) for part in numbers if isinstance(part, ir.Read)}
         return {*variables, *(fields[part] for part in numbers if part in fields)}
 
-    effects = list_effects(protocol)
+    return locate
+
+
+def _iter_linked_places(protocol: Protocol) -> Iterator[set[Place]]:
+    """Yield the places that each assignment, message argument and comparison involves."""
+    locate, effects = make_locator(protocol), list_effects(protocol)
     if protocol.leader is not None:
         yield {TOKEN, *locate(protocol.leader.token)}
     for node in walk_with_callees(

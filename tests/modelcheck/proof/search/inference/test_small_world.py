@@ -4,6 +4,7 @@ from itertools import product
 
 import pytest
 
+from oneleader.modelcheck.proof.search.circuit_solver import CircuitSolver
 from oneleader.modelcheck.proof.search.inference.any_quorums import abstract_quorums
 from oneleader.modelcheck.proof.search.inference.bounded_numbers import OrderEncodingBuilder
 from oneleader.modelcheck.proof.search.inference.queries import WorldQueries
@@ -22,7 +23,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.mark.parametrize("numbers", [range(4), (-2, 0, 1, 99, 100)])
 def test_bounded_number_encoding_matches_integer_comparison(numbers):
-    clauses = OrderEncodingBuilder(make_untimed_setting(PROTOCOL, 1), numbers, {})
+    clauses = OrderEncodingBuilder(make_untimed_setting(PROTOCOL, 1), numbers, {}, CircuitSolver())
     x, y = apply("x", NUMBER), apply("y", NUMBER)
     asked = {
         (times, more): clauses.literal(at_most(x, arithmetic("+", arithmetic("*", y, number(times)), number(more))))

@@ -56,7 +56,7 @@ def test_invariant_that_cannot_be_printed_leaves_the_proof_to_the_other_search(m
     at = next(at for at in range(len(frame.literals)) if "late" in show(frame.literal_expression(at)))
     invariant = Invariant((Clause(frame, (at,)),), {})
 
-    monkeypatch.setattr(searches, "InvariantSearch", lambda *_: SimpleNamespace(find_invariant=lambda _: invariant))
+    monkeypatch.setattr(searches, "InvariantSearch", lambda *_: SimpleNamespace(find_invariant=lambda *_: invariant))
     assumptions = resolve_assumptions(protocol, None, None)
     attempts = Attempts(protocol, ProofOptions((3,)), assumptions)
     searches.Search(searches.SearchKind.FRAMES, assumptions).attempt(attempts, DEFAULT_RUN)
