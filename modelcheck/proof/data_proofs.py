@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 
 from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.base.cpu_budget import CpuBudget
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE
 from oneleader.modelcheck.proof.search.attempts import (
@@ -20,7 +21,7 @@ from oneleader.modelcheck.proof.search.attempts import (
 from oneleader.modelcheck.proof.search.data_properties import find_election_clauses
 from oneleader.modelcheck.proof.search.inference.clause_source import FIRST_SIZE
 from oneleader.modelcheck.proof.search.inference.relational.data.search import DataInvariantSearch
-from oneleader.modelcheck.proof.search.inference.search import SAMPLED_SIZES, Invariant
+from oneleader.modelcheck.proof.search.inference.search import SAMPLED_SIZES, Invariant, PausedError
 from oneleader.modelcheck.proof.search.inferred_clauses import FoundClauses, ProposedInvariant, phrase_invariant
 from oneleader.modelcheck.proof.search.searches import make_search_settings
 from oneleader.modelcheck.proof.trusted.clauses import append_clauses
@@ -60,9 +61,10 @@ def _find_invariant(attempts: Attempts, assumptions: Assumptions, run: RunContex
     settings = make_search_settings(protocol, assumptions)
     settings = {size: setting for size, setting in settings.items() if size in (FIRST_SIZE, *sizes)}
     inherited = find_election_clauses(protocol) if options.uses_built_in_clauses else ()
-    limited = replace(run, cache=NO_CACHE).within_cpu(budgets.DATA_SEARCH_SECONDS)
+    limited = replace(run, cache=NO_CACHE).within_cpu(budgets.DATA_SEARCH_SECONDS + budgets.DATA_EXTENSION_SECONDS)
+    first_turn = CpuBudget(budgets.DATA_SEARCH_SECONDS)
     invariant = None
-    with suppress(OutOfTimeError):
+    with suppress(OutOfTimeError, PausedError):
         search = DataInvariantSearch(inherited, settings, limited)
 
         def read_clauses() -> FoundClauses:
@@ -70,7 +72,7 @@ def _find_invariant(attempts: Attempts, assumptions: Assumptions, run: RunContex
             return FoundClauses(phrased.declarations, assumptions.network)
 
         options.observer.on_search(read_clauses)
-        invariant = search.find_invariant()
+        invariant = search.find_invariant(should_pause=lambda: first_turn.seconds_left <= 0)
         for size in sizes if invariant is not None else ():
             if (extended := search.extend_invariant(size)) is None:
                 break

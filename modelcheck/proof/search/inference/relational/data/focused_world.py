@@ -33,7 +33,7 @@ from oneleader.spec.analysis.own_quorum import QUORUM
 from oneleader.spec.types import BOOL, kind_of
 
 SLOTS_PER_TERM = 2
-CONFLICT_LIMIT = 3000
+CONFLICT_LIMIT = 1000
 """The usual limit of a query. Nearly all counterexamples are found long before."""
 GUESS_CONFLICTS, FIRST_WORLD_CONFLICTS, LATER_WORLD_CONFLICTS = 1500, 100_000, 6000
 """The limits for the likely hypotheses, and for all. If a query is harder, the final proof decides it."""

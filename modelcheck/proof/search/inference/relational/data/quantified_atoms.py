@@ -174,7 +174,11 @@ class QuantifiedAtoms:
                 continue
             voter = self._voters[flow.leader.kind]
             for pattern in self._list_patterns(name, entity):
-                if pattern.term is not None and (pattern.has_data or len(self._fields[name].columns) == 1):
+                is_exact = all(
+                    isinstance(item, ir.Compare) and item.comparison is ir.Comparison.EQUAL
+                    for item in pattern.conditions
+                )
+                if is_exact and pattern.term is not None and (pattern.has_data or len(self._fields[name].columns) == 1):
                     is_open = at_most([substitute_self(flow.leader.token, voter)], [pattern.term])
                     test = self._test_quorum(
                         voter, disjoin_expressions([is_open, *self._list_acknowledgers(name, pattern)])

@@ -27,8 +27,10 @@ from oneleader.modelcheck.proof.search.inference.small_world import SmallWorld, 
 from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 
-CTIS_PER_EXPLORATION, EXPLORATION_ROUNDS = 70, 400
+CTIS_PER_EXPLORATION, EXPLORATION_ROUNDS = 70, 300
 """A long search is usually caused by false clauses, so it gets more samples at these intervals."""
+MAX_CTIS_PER_STEP = 45
+"""A clause is abandoned if one step has more counterexamples. It is then probably false, but only in long runs."""
 MAX_RECALLED = 8
 """The most unused clauses of earlier CTIs that become hypotheses for one CTI."""
 CHEAP_COST = 4
@@ -73,6 +75,7 @@ class DataSearch(BackwardSearch):
         needed = set(self.list_needed_goals())
         active = {part for part in self.tried if part in needed or not isinstance(part, DataClause)}
         limit = FIRST_WORLD_CONFLICTS if world is self.worlds[0] else LATER_WORLD_CONFLICTS
+        first_cti = self.states
         while isinstance(aim, Goal) or aim in self.tried:
             hypotheses = sorted((part for part in self.tried if part in active), key=self.source.weigh)
             known, others = ([part for part in hypotheses if (part in needed) == wanted] for wanted in (True, False))
@@ -84,6 +87,10 @@ class DataSearch(BackwardSearch):
                 self._drop_refuted()
                 continue
             self._count_cti()
+            if isinstance(aim, DataClause) and self.states - first_cti > MAX_CTIS_PER_STEP:
+                self.source.ban(aim)
+                self._drop_parts({aim})
+                return None
             if self.states % CTIS_PER_EXPLORATION == 0:
                 self.source.explore(EXPLORATION_ROUNDS, is_large=len(self.worlds) > 1)
                 clauses = (part for part in self.list_needed_goals() if isinstance(part, DataClause))

@@ -27,7 +27,7 @@ OWN = "nothing_is_lost"
 @pytest.fixture(scope="module", autouse=True)
 def _lift_budgets():
     with pytest.MonkeyPatch.context() as patch:
-        for name in ("DATA_SEARCH_SECONDS", "DATA_PROOF_SECONDS"):
+        for name in ("DATA_SEARCH_SECONDS", "DATA_EXTENSION_SECONDS", "DATA_PROOF_SECONDS"):
             patch.setattr(budgets, name, 3600.0)
         patch.setattr(own_clauses, "HYPOTHESES_SECONDS", 3600.0)
         yield
