@@ -2,7 +2,8 @@
 
     python -m bench.answers [SPEC ...] [--commands COMMAND ...] [--other CHECKOUT] [--disable STRATEGY ...] [--document]
 
-A SPEC is a file, a folder of specs, a built-in spec, a recipe of the manual, `recipes` or `examples`. Each command runs
+A SPEC is a file, a folder of specs, a built-in spec, a recipe of the manual, `recipes`, `examples`, or `register`,
+which is `production_register` with other names, so that its stored invariant does not fit. Each command runs
 with an empty cache, and is stopped once it has answered. `prove` has answered when it has proved all safety properties
 for 3, 4 and 5 nodes. With `--proved`, the cache starts with the proof of an earlier version of the spec.
 """
@@ -84,6 +85,12 @@ def iter_specs(name: str) -> Iterator[tuple[str, str]]:
     """Yield the title and the text of each spec that an argument selects. Raises OSError."""
     if name == "recipes" or name in RECIPES:
         yield from ((f"recipes/{item}", edit_production(item)) for item in RECIPES if name in ("recipes", item))
+    elif name == "register":
+        text = list_builtin_specs()["production_register"].read_text(encoding="utf-8")
+        yield (
+            name,
+            re.sub(r"\bcommitted\b", "decided", text).replace("protocol production_register", "protocol register"),
+        )
     elif name == "examples":
         for file in sorted(ROOT.glob("docs/examples/*/*.elect")):
             yield f"examples/{file.parent.name}", file.read_text(encoding="utf-8")
@@ -154,7 +161,6 @@ def main() -> int:
     parser.add_argument("--goal", type=float, default=GOAL_SECONDS, help="seconds of a timely answer; default: 60")
     parser.add_argument("--proved", type=Path, metavar="FILE", help="prove this version of the spec before each run")
     parser.add_argument("--clauses", type=Path, metavar="FILE", help="the invariant for that proof")
-    parser.add_argument("--fresh", action="store_true", help="let `prove` use no stored invariant")
     parser.add_argument("--jobs", type=int, help="the number of cores for each command; default: all")
     parser.add_argument("--disable", nargs="+", choices=STRATEGIES, default=[], help="also measure without each")
     parser.add_argument("--save", type=Path, metavar="FILE", help="store the figures, and keep the file's other ones")
@@ -173,7 +179,7 @@ def main() -> int:
     if options.other is not None:
         programs["in the other checkout"] = ["env", f"PYTHONPATH={options.other.resolve()}", *ONELEADER]
     jobs = ["--jobs", str(options.jobs)] if options.jobs else []
-    proving = ["--sizes", ",".join(sorted(PROOF_SIZES)), "--progress", *["--fresh"] * options.fresh]
+    proving = ["--sizes", ",".join(sorted(PROOF_SIZES)), "--progress"]
     file = options.shown or options.save or (RESULTS / "answers.json" if options.document else None)
     cells = saved.read(file, Cell) if file and (options.shown or file.exists()) else []
     for (name, text), command, variant in product(specs, options.commands, programs):
