@@ -12,14 +12,17 @@ from oneleader.modelcheck.liveness.errors import (
     RefutedCounterexampleError,
     UnverifiableCounterexampleError,
 )
+from oneleader.modelcheck.liveness.models.model_preparation import remove_inputs
 from oneleader.modelcheck.liveness.models.needs import Need
 from oneleader.modelcheck.liveness.timely.cluster import Cluster
 from oneleader.modelcheck.liveness.timely.diagnosis import describe_stall, diagnose
 from oneleader.modelcheck.liveness.timely.explanation import explain_aftermath, resume_survivors
 from oneleader.modelcheck.liveness.timely.trials import Trials
 from oneleader.modelcheck.liveness.timely.walks import read_state
+from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import LastingFaults, Trace, Violation
-from oneleader.spec.protocol import Property, PropertyKind
+from oneleader.spec.protocol import OnInput, Property, PropertyKind
+from oneleader.spec.typechecking.size_limits import MAX_INPUT_COMBINATIONS
 
 DEAD_END_STEPS = 40_000
 """The budget of the search that may show a stall to be a dead end, in evaluated steps."""
@@ -61,6 +64,9 @@ def find_failure(trace: Trace, claim: Property) -> Trace | None:
 
     Raises UnverifiableCounterexampleError if none of them fail, but some could not be tested.
     """
+    if names := _list_wide_inputs(trace.model):
+        _require_recovery_without(names, trace, claim)
+        return None
     trials, violations = Trials(Cluster(trace.model), claim), list[Violation]()
     doubt = None
     for faults in _iter_covered_faults(trials, trace):
@@ -78,6 +84,24 @@ def find_failure(trace: Trace, claim: Property) -> Trace | None:
     if doubt is not None and not violations:
         raise doubt
     return explain_aftermath(replace(trace, violation=violations[0])) if violations else None
+
+
+def _list_wide_inputs(model: Model) -> list[str]:
+    """Return the inputs whose calls cannot all be tried, as after a run that has passed a large number."""
+    events = ((kind, event) for kind, own in model.spontaneous.items() for event in own if isinstance(event, OnInput))
+    counts = ((event.name, model.caps.count_calls(kind, event, model.size)) for kind, event in events)
+    return sorted({name for name, count in counts if count > MAX_INPUT_COMBINATIONS})
+
+
+def _require_recovery_without(names: list[str], trace: Trace, claim: Property) -> None:
+    """Raise UnverifiableCounterexampleError unless all survivors recover without a call of some inputs."""
+    idle = replace(trace, model=remove_inputs(trace.model, names))
+    trials = Trials(Cluster(idle.model), claim)
+    for faults in _iter_covered_faults(trials, idle):
+        with suppress(RefutedCounterexampleError):
+            _confirm(trials, idle, faults)
+            inputs = " or ".join(f"`{name}`" for name in names)
+            raise UnverifiableCounterexampleError(f"it fails without a call of {inputs}, and there are too many to try")
 
 
 def _iter_covered_faults(trials: Trials, trace: Trace) -> Iterator[LastingFaults]:

@@ -237,3 +237,12 @@ def test_condition_names_the_bound_that_stops_it(play, monkeypatch, steps):
     result = play(spec, "2 nodes", "node2.seen == 7")
     assert result.exit_status == 3 and "write.value <= 2" in result.outcome.reason
     assert steps == 1 or play(spec, "2 nodes, write.value <= 7", "node2.seen == 7").exit_status == 0
+
+
+@pytest.mark.parametrize(("goal", "is_decided"), [("seen > 0", True), ("seen == 1", False)])
+def test_recovery_after_a_large_argument_does_not_try_every_call(play, goal, is_decided):
+    spec = "protocol clock\nprocess node:\n    seen: nat = 0\ninput tell(now: nat): seen := now\n"
+    spec += f"recovers settles: {goal}\ncheck quick: 1 node, seen <= 2\n"
+    result = play(spec, "1 node", f"node1: input tell({2**62})")
+    assert result.exit_status == 0
+    assert any("settles" in note for note in result.outcome.notes) != is_decided
