@@ -17,17 +17,15 @@ from oneleader.modelcheck.search.evidence import Evidence, LivenessCheck, Partia
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.no_compiler import count_python_states
 from oneleader.modelcheck.search.options import Options
-from oneleader.modelcheck.search.tasks import Agenda, LivenessStage, SafetyStage, SpecStage, Stage, Task
+from oneleader.modelcheck.search.tasks import NO_ANSWER, Agenda, LivenessStage, SafetyStage, SpecStage, Stage, Task
 from oneleader.modelcheck.search.verdict import Answer, Result
-
-NO_ANSWER = "no answer"
 
 
 def try_spec_stage(stage: SpecStage, agenda: Agenda, options: Options) -> None:
     """Try a stage that is due. Raises KeyboardInterrupt."""
     agenda.attempts.add(stage.name)
     limited = options.run.within_cpu(stage.cpu_seconds)
-    _attempt(stage.name, "", partial(stage.attempt, agenda), agenda, options, limited)
+    _attempt(stage.name, "", partial(stage.attempt, agenda), agenda, options, limited, stage.describe)
 
 
 def try_stages(stages: Sequence[Stage], task: Task, options: Options) -> bool:
@@ -93,9 +91,10 @@ def _attempt(
     agenda: Agenda,
     options: Options,
     limited: RunContext,
+    describe: Callable[[Agenda], str] = lambda _: NO_ANSWER,
 ) -> None:
     """Run a stage in the `limited` context, and log its result. This is where a cancelled search becomes Ctrl-C."""
-    run, result = options.run, NO_ANSWER
+    run, result = options.run, ""
     run.report(name)
     log = time_stage(name, subject, run)
     try:
@@ -114,7 +113,7 @@ def _attempt(
     except KeyboardInterrupt:
         log("interrupted")
         raise
-    log(result)
+    log(result or describe(agenda))
 
 
 def _is_interrupted(evidence: Evidence) -> bool:

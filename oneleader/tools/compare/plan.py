@@ -13,7 +13,7 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.check import SMALL_SIZE
 from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS
 from oneleader.modelcheck.render.conditions import describe_timely_findings
-from oneleader.modelcheck.search.attempts import NO_ANSWER
+from oneleader.modelcheck.search.tasks import NO_ANSWER
 from oneleader.modelcheck.search.timely_runs import may_have_findings
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.immutable import immutable

@@ -13,9 +13,9 @@ from oneleader.modelcheck.fault_tolerance.scenarios import Scenario, describe_sc
 from oneleader.modelcheck.proof.explain.saved_violations import load_violation
 from oneleader.modelcheck.proof.explain.walk_violations import refute_by_walks
 from oneleader.modelcheck.proof.search.recovery.extend import is_election_promising
-from oneleader.modelcheck.search.attempts import NO_ANSWER
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.reuse import recall_or_compute
+from oneleader.modelcheck.search.tasks import NO_ANSWER
 from oneleader.modelcheck.search.timely_runs import list_timely_findings
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.search.walk_plan import WalkScope
