@@ -22,8 +22,9 @@ def format_faults(simplest: SimplestRun, original: Trace, within: str | None, wi
     if simplest.trace is original:
         yield from format_section("Faults", [" ".join(sentences)], width)
         return
-    first = f"{count(len(original), 'step')}, with {join_words(list_used_faults(original))}"
-    sentences.append(f"The first run that was found has {first}. To save the simpler one, add:")
+    first = f"{count(len(original), 'step')} with {join_words(list_used_faults(original))}"
+    sentences.append(f"The chart has fewer kinds of fault than the first run that was found, which has {first}.")
+    sentences.append("To save the chart's run, add:")
     yield from format_section("Faults", [" ".join(sentences)], width)
     yield " " * LABEL_COLUMNS + shlex.join(_list_options(simplest.trace, original, within))
 
@@ -41,7 +42,8 @@ def _describe_needs(simplest: SimplestRun) -> Iterator[str]:
     elif needless:
         yield f"The violation needs {needless}."
     if then_needed:
-        yield f"Without that, it needs {join_words(then_needed)} with {scope}."
+        absent = join_words(simplest.withheld, "or")
+        yield f"With {scope}, a run without {absent} needs {join_words(then_needed)}."
     if replaceable := [kind for kind in used if kind in simplest.replaceable]:
         yield f"This run has {join_words(replaceable)}, which other faults can replace."
     if others := [kind for kind in used if kind not in (*needed, *then_needed, *replaceable)]:

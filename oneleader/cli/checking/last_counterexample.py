@@ -53,7 +53,7 @@ def update_counterexample(spec: Path, result: CheckResult, *, is_obsolete: bool)
 
 def announce_replay(saved: str, protocol: Protocol) -> bool:
     """Print whether the events of a saved trace still fail, and return whether they do under the spec's assumptions."""
-    news, still_fails = UNDETERMINED, False
+    news, still_fails = f"{UNDETERMINED} (its replay takes too long)", False
 
     def work(send: Callable[[tuple[str, bool]], None], _: RunContext) -> None:
         send(_replay(saved, protocol))

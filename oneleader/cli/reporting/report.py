@@ -34,6 +34,7 @@ from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.trusted.answers import UNKNOWN
 from oneleader.modelcheck.proof.trusted.encode.satisfiable import require_satisfiable_sizes
 from oneleader.modelcheck.proof.trusted.scope import expand_size
+from oneleader.modelcheck.render.labels import name_property
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.report.build import COMPARISON, FIRST_CHECK, REFUTATIONS
@@ -138,7 +139,7 @@ def _keep_results(request: ReportOptions) -> Iterator[tuple[Callable[[str], None
 
     def keep_open_properties(result: ProofResult) -> None:
         if result.not_decided:
-            lines.append(f"not proved for all sizes: {', '.join(result.not_decided)}")
+            lines.append(f"not proved for all sizes: {', '.join(map(name_property, result.not_decided))}")
 
     try:
         yield (

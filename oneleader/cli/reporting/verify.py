@@ -270,7 +270,7 @@ def _list_verified(stored: Report, rechecked: RecheckSummary | None) -> Iterator
 def _list_unverifiable(received: ReceivedReport) -> Iterator[str]:
     inputs = received.report.author_inputs
     if received.measured:
-        yield "the timings"
+        yield "how long the analysis took"
     if inputs.notes:
         yield "the author's notes"
     if inputs.settings is not None:
