@@ -179,6 +179,10 @@ class DataClauses(ClauseSource):
         frame, literals = cube
         for literal in cube[1]:
             atom = frame.atoms[literal // 2]
+            # In a long clause, a tie is often a rare exception. If it is none, a CTI with that tie will add it.
+            is_strict = isinstance(atom.expression, ir.Compare) and atom.expression.comparison is ir.Comparison.LESS
+            if is_strict and len(literals) > 2:
+                continue
             first = literal // 2 - (atom.alternatives.index(atom) if atom.alternatives else 0)
             for other in (2 * at for at, item in enumerate(atom.alternatives, first) if item is not atom):
                 trial = tuple(sorted({other if item == literal else item for item in literals}))
