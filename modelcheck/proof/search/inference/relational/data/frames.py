@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator
-from itertools import combinations, combinations_with_replacement, product
+from itertools import combinations, combinations_with_replacement, islice, product
 
 from oneleader.modelcheck.proof.search.inference.atom import equality
 from oneleader.modelcheck.proof.search.inference.relational.data import comparisons
@@ -43,11 +43,11 @@ def build_data_frames(flow: DataFlow, uses: NumberUses) -> list[DataFrame]:
     shapes += [(at, main, main) for at in indices if places[0][at].form is not Form.LED]
     choices = sorted((tuple(places[place][at] for place, at in enumerate(shape)) for shape in shapes), key=_price_facts)
     builder = _AtomBuilder(flow, uses)
-    frames = [
-        DataFrame(at, facts, _price_facts(facts), tuple(builder.iter_atoms(facts))) for at, facts in enumerate(choices)
-    ]
-    if any(len(frame.atoms) > MAX_ATOMS for frame in frames):
-        raise UnprovableError("this many variables and message fields")
+    frames = []
+    for at, facts in enumerate(choices):
+        if len(atoms := tuple(islice(builder.iter_atoms(facts), MAX_ATOMS + 1))) > MAX_ATOMS:
+            raise UnprovableError("this many variables and message fields")
+        frames.append(DataFrame(at, facts, _price_facts(facts), atoms))
     return frames
 
 

@@ -24,10 +24,13 @@ from oneleader.modelcheck.proof.search.inference.relational.data.comparisons imp
 )
 from oneleader.modelcheck.proof.search.inference.relational.data.messages import DataFlow
 from oneleader.modelcheck.proof.search.inference.relational.fact import Fact, Form, everyone, list_fact_types
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.spec import protocol as ir
 from oneleader.spec.traversal import substitute_self
 from oneleader.spec.types import BOOL, NAT, OptionType
 
+MAX_MATCHES = 1_000
+"""The most conditions on the fields of one message. Each field that is no number multiplies them."""
 WITNESS_PLACE, VOTER_PLACE, LEADER_PLACE = 3, 4, 5
 """The places of the variables that atoms bind. The facts of a frame have the places before them."""
 LED = ""
@@ -139,6 +142,8 @@ class QuantifiedAtoms:
         for field in (field for field in fields if field.family is None):
             tests = list(_iter_field_tests(field.expression, entity))
             matches += [((test, *rest), record) for test in tests for rest, record in [*matches, ((), None)]]
+            if len(matches) > MAX_MATCHES:
+                raise UnprovableError("messages with this many fields")
         ordered = (pair for pair in pairs if all(map(self._uses.is_ordered, pair)))
         return matches + [
             ((at_most([column.expression], [field.expression]),), column.record) for field, column in ordered

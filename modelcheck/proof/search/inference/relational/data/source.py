@@ -23,12 +23,13 @@ from oneleader.modelcheck.proof.search.inference.relational.data.focused_world i
 from oneleader.modelcheck.proof.search.inference.relational.data.frames import build_data_frames, list_facts
 from oneleader.modelcheck.proof.search.inference.relational.data.messages import DataFlow
 from oneleader.modelcheck.proof.search.inference.relational.data.samples import QUICK_COUNT, Samples
-from oneleader.modelcheck.proof.search.inference.relational.data.schema import Rows, Schema
+from oneleader.modelcheck.proof.search.inference.relational.data.schema import MAX_MAGNITUDE, Rows, Schema
 from oneleader.modelcheck.proof.search.inference.relational.fact import Form
 from oneleader.modelcheck.proof.search.inference.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.search.inference.small_state import State, quantify_over_self
 from oneleader.modelcheck.proof.search.inference.small_world import Truths
 from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.grounding.propositional import TRUE_LITERAL
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.encode.values import Symbolic
@@ -62,6 +63,8 @@ class DataClauses(ClauseSource):
         protocol = settings[FIRST_SIZE].protocol
         self.flow = flow = DataFlow(protocol, [clause.expression for clause in inherited])
         self._uses = NumberUses(flow)
+        if (largest := max(self._uses.list_world_numbers(), key=abs)) not in range(-MAX_MAGNITUDE, MAX_MAGNITUDE + 1):
+            raise UnprovableError(f"numbers as large as {largest}")
         self._schema = Schema(protocol, list_facts(flow, 0))
         self._engine = engine = Engine(self._schema, build_data_frames(flow, self._uses), run)
         self._samples = Samples(engine, self._schema, list(settings.values()), run)

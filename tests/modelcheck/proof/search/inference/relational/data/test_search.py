@@ -13,7 +13,10 @@ from oneleader.modelcheck.proof.search import own_clauses
 from oneleader.modelcheck.proof.search.attempts import Attempts, ProofOptions, make_setting
 from oneleader.modelcheck.proof.search.inference.relational.data.hypotheses import derive_needs
 from oneleader.modelcheck.proof.search.inference.relational.data.messages import DataFlow
+from oneleader.modelcheck.proof.search.inference.relational.data.source import DataClauses
+from oneleader.modelcheck.proof.search.searches import make_search_settings
 from oneleader.modelcheck.proof.trusted.clauses import format_clauses
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from tests.paths import ROOT
 
@@ -89,3 +92,25 @@ def test_messages_of_the_pre_vote_are_left_out():
 @pytest.mark.parametrize("name", ["postgresql/failover", "log_store/freshest", "consumer/clean_handover"])
 def test_example_is_proved_without_its_clauses(name):
     assert search(api.load(ROOT / f"docs/examples/{name}.elect"), (3, 4, 5))[0][-1].proved
+
+
+LARGE_LITERAL = "action raise_ttl if ttl < 3 and ttl < 60000: ttl := ttl + 1"
+WIDE_MESSAGE = """message wide(a: node?, b: node?, c: node?, d: node?, e: node?, f: node?, g: node?, h: node?)
+action spread if role == leader:
+    owner := self
+    broadcast wide(owner, owner, owner, owner, owner, owner, owner, owner)
+on wide(a, b, c, d, e, f, g, h) from sender if b == c and d == e and f == g and g == h: owner := a
+safety one_owner: forall a, b in node: a.owner == b.owner or a.term != b.term"""
+
+
+@pytest.mark.parametrize(
+    ("variable", "addition"),
+    [("ttl: int 1..3 = 1", LARGE_LITERAL), ("owner: node? = none", WIDE_MESSAGE)],
+    ids=["large literal", "wide message"],
+)
+def test_unsupported_spec_is_refused_before_any_search(variable, addition):
+    text = ACKED.replace("process node:\n", f"process node:\n    {variable}\n")
+    protocol = api.parse(f"{text}\n{addition}\n")
+    settings = make_search_settings(protocol, resolve_assumptions(protocol))
+    with pytest.raises(UnprovableError):
+        DataClauses((), settings, RUN)
