@@ -104,6 +104,15 @@ def _limit(step: Step, cpu_seconds: Callable[[], float] = lambda: math.inf) -> S
     )
 
 
+def _limit_to_half(step: Step, cpu_seconds: Callable[[], float] = lambda: math.inf) -> Step:
+    """Make a step count as a search that leaves half of the remaining time to the later ones."""
+    return replace(
+        step,
+        deadline=lambda task: (time.monotonic() + task.attempts.options.search_deadline) / 2,
+        budget=lambda task: min(cpu_seconds(), task.attempts.options.cpu_seconds_left / 2),
+    )
+
+
 def _iter_steps(task: Induction, run: RunContext) -> Iterator[Step]:
     """Yield the steps of the plan. Each has run before the next one is chosen."""
     if not task.attempts.options.search:
@@ -237,11 +246,11 @@ PLAN: tuple[Step | Turn, ...] = (
     # The searches
     Turn(lambda: budgets.FIRST_TURN_SECONDS, lambda task: not task.is_about_data and task.attempts.blamed is None),
     START_IC3,
-    _limit(
+    _limit_to_half(
         Strategy("searching for an inductive invariant about the spec's data", _search_data_clauses, _may_search_data)
     ),
-    replace(EXAMINE, applies=lambda task: task.has_searched_data and _needs_examination(task)),
-    _limit(
+    _limit_to_half(replace(EXAMINE, applies=lambda task: task.has_searched_data and _needs_examination(task))),
+    _limit_to_half(
         replace(RUN_IC3, applies=lambda task: task.is_about_data and task.side.can_start),
         lambda: budgets.FIRST_IC3_SECONDS,
     ),
