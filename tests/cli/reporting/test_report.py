@@ -52,7 +52,7 @@ def test_report_check_accepts_original_and_rejects_forgery(tmp_path: Path) -> No
     assert checked.returncode == 0, checked.stdout + checked.stderr
     assert checked.stdout.startswith("one_vote: the report holds\n")
     assert claim in checked.stdout
-    assert "timings" in checked.stdout
+    assert "how long the analysis took" in checked.stdout
 
     text = page.read_text()
     assert "for 1 node; 2 nodes; 3 nodes; 4 nodes; 5 nodes," in text
