@@ -147,15 +147,19 @@ class NumberUses:
                 self.offsets[self._find_family(node)].add(node.right.value)
 
     def _record_pair(self, choice: ir.Logical) -> None:
-        match choice:
-            case ir.Logical(
-                ir.Connective.OR,
-                ir.Compare(order, left, right),
-                ir.Logical(ir.Connective.AND, ir.Compare(ir.Comparison.EQUAL) as tie, rest),
-            ) if order not in EQUATIONS and {left, right} == {tie.left, tie.right}:
-                second = next(find_nodes(rest, ir.Compare), None)
-                if second is not None and second.comparison not in EQUATIONS:
-                    major = self._find_family(left) or self._find_family(right)
-                    minor = self._find_family(second.left) or self._find_family(second.right)
-                    if major and minor and minor not in (major, self._flow.terms):
-                        self.pairs[major, minor] = None
+        """Note the families of a lexicographic comparison, which has the form `a > b or a == b and c >= d`."""
+        first, rest = choice.left, choice.right
+        if choice.connective is not ir.Connective.OR or not isinstance(first, ir.Compare):
+            return
+        if not isinstance(rest, ir.Logical) or rest.connective is not ir.Connective.AND:
+            return
+        if not isinstance(tie := rest.left, ir.Compare) or tie.comparison is not ir.Comparison.EQUAL:
+            return
+        second = next(find_nodes(rest.right, ir.Compare), None)
+        if second is None or first.comparison in EQUATIONS or second.comparison in EQUATIONS:
+            return
+        if {first.left, first.right} == {tie.left, tie.right}:
+            major = self._find_family(first.left) or self._find_family(first.right)
+            minor = self._find_family(second.left) or self._find_family(second.right)
+            if major and minor and minor not in (major, self._flow.terms):
+                self.pairs[major, minor] = None
