@@ -64,7 +64,7 @@ def test_given_nat_ranges_up_to_check_bound() -> None:
     assert verdict.answer is Answer.HOLDS, verdict.reason
     assert len(verdict.explorations) == 6  # One for each order, because the values are only compared.
     assert all(one.outcome is not None and "id <= 3" in one.outcome.reached for one in verdict.explorations)
-    with pytest.raises(SpecError, match="`id` can be any number, and this check does not bound it"):
+    with pytest.raises(SpecError, match="`id` can be any number, and the check `small` does not bound it"):
         build_models(protocol(boundless), protocol(boundless).checks[0], Options())
 
 
