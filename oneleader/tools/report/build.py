@@ -102,7 +102,8 @@ def report_of(
         scenario, tolerance = draw_earlier_chart(protocol), tabulate_earlier_clusters(evidence)
     elif holds:
         scenario = build_scenario_section(evidence.subject, choose_purpose(protocol, changes) if has_edit else None)
-        tolerance = build_tolerance_section(evidence, evaluate_crashes(evidence, extras.comparison, run))
+        crashes = evaluate_crashes(evidence, extras.comparison, run, is_brief=FIRST_CHECK in wanted)
+        tolerance = build_tolerance_section(evidence, crashes)
     return Report(
         format=FORMAT,
         definitions=define_terms(protocol),

@@ -14,14 +14,19 @@ from oneleader.tools.compare.tolerance import Tolerance, count_crashes
 from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.subject import MAX_COMPARED_NODES, Cluster
 
+BRIEFLY_COUNTED_NODES = 3
+"""The largest cluster whose crashes are counted if the user has limited the time."""
 
-def evaluate_crashes(evidence: Evidence, comparison: Comparison | None, run: RunContext) -> dict[Cluster, Tolerance]:
+
+def evaluate_crashes(
+    evidence: Evidence, comparison: Comparison | None, run: RunContext, *, is_brief: bool = False
+) -> dict[Cluster, Tolerance]:
     """Return the tolerance of each cluster whose constants are known, from the `comparison` if that has it.
 
     Raises:
         KeyboardInterrupt: A search was interrupted.
     """
-    subject = evidence.subject
+    subject, largest = evidence.subject, BRIEFLY_COUNTED_NODES if is_brief else MAX_COMPARED_NODES
     compared = {
         Cluster(size.sizes, size.model.given): size.tolerance for size in (comparison.of_sizes if comparison else ())
     }
@@ -30,7 +35,7 @@ def evaluate_crashes(evidence: Evidence, comparison: Comparison | None, run: Run
     for cluster in subject.list_clusters() if evidence.protocol.leader is not None else ():
         if cluster in compared:
             results[cluster] = compared[cluster]
-        elif (cluster.given or not subject.has_constants) and max(cluster.counts) <= MAX_COMPARED_NODES:
+        elif (cluster.given or not subject.has_constants) and max(cluster.counts) <= largest:
             run.report(f"size {max(cluster.counts)}: counting the crashes that are tolerated")
             is_too_large = is_too_large or any(smaller.tested_states for smaller in results.values())
             with suppress(SpecError):  # The bounds of the first check may not suit this size.
