@@ -30,7 +30,7 @@ from oneleader.spec.traversal import substitute_self
 from oneleader.spec.types import BOOL, NAT, OptionType
 
 MAX_MATCHES = 1_000
-"""The most conditions on the fields of one message. Each field that is no number multiplies them."""
+"""The most conditions on the fields of one message. Each non-numeric field multiplies their count."""
 WITNESS_PLACE, VOTER_PLACE, LEADER_PLACE = 3, 4, 5
 """The places of the variables that atoms bind. The facts of a frame have the places before them."""
 LED = ""
