@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from oneleader.modelcheck.fault_tolerance.scenarios import Answer
 from tests.docs.markdown import anchors, prose
 from tests.paths import ROOT
 
@@ -24,6 +25,14 @@ PRINTED = (
     *(f"docs/reference/language.md#{anchor}" for anchor in LANGUAGE_ANCHORS),
 )
 """Never remove an entry, because installed packages keep printing it."""
+TOPICS = (
+    ("explanation/leases.md", "`until TIMER`"),
+    ("explanation/leases.md", "RetryPeriod"),
+    ("how-to/change-a-cluster.md", "production_members"),
+    ("how-to/check-lease-settings.md", "other-tools/check-lease-settings.md"),
+    *(("how-to/choose-a-cluster-size.md", f"`{answer.value}`") for answer in Answer),
+)
+"""What a reader looks for on the pages that are named without a heading."""
 
 
 @pytest.mark.parametrize("link", PRINTED)
@@ -33,18 +42,35 @@ def test_printed_link_resolves(link):
     assert not anchor or anchor in anchors(ROOT / path)
 
 
-@pytest.mark.parametrize("name", ["changing", "errors", "language", "leases", "partial-order", "proofs", "verdict"])
+@pytest.mark.parametrize(("page", "topic"), TOPICS)
+def test_printed_page_has_the_topic_of_its_message(page, topic):
+    assert topic in prose(ROOT / "docs" / page)
+
+
+@pytest.mark.parametrize(
+    "name", ["changing", "comparing", "errors", "language", "leases", "partial-order", "proofs", "verdict"]
+)
 def test_upgrade_notes_link_the_pages_of_the_first_releases(name):
     assert f"[`docs/{name}.md`](" in prose(ROOT / "docs/upgrading.md")
 
 
-def test_every_page_that_the_source_names_is_listed():
-    named = {
-        link
+def find_in_source(pattern):
+    return {
+        match
         for package in ("spec", "modelcheck", "codegen", "runtime", "oneleader")
         for path in (ROOT / package).rglob("*")
         if path.suffix in {".py", ".elect", ".j2", ".toml"}
-        for link in re.findall(r"(?<![\w/])(?:docs|bench)/[\w/-]+\.md(?:#[\w-]+)?", path.read_text(encoding="utf-8"))
+        for match in re.findall(pattern, path.read_text(encoding="utf-8"))
     }
+
+
+def test_every_page_that_the_source_names_is_listed():
+    named = find_in_source(r"(?<![\w/])(?:docs|bench)/[\w/-]+\.md(?:#[\w-]+)?")
     assert named
     assert named <= {*PRINTED, *(link.partition("#")[0] for link in PRINTED)}
+
+
+def test_every_heading_that_the_source_quotes_is_listed():
+    quoted = find_in_source(r'"([\w ]+)" in (?:the manual|docs/)')
+    assert quoted
+    assert {heading.lower().replace(" ", "-") for heading in quoted} <= {link.partition("#")[2] for link in PRINTED}
