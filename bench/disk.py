@@ -20,7 +20,7 @@ import msgspec
 
 from bench.measure import describe_machine, run_interleaved
 from bench.search import Task, search
-from bench.tables import CHECKER_COSTS, markdown_table, replace_block
+from bench.tables import document, markdown_table
 
 COMMAND = "python -m bench.disk"
 TIMES = 10
@@ -112,7 +112,7 @@ def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] =
     parser.add_argument("--runs", type=int, default=1, metavar="N", help="runs of each search")
     parser.add_argument("--save", type=Path, metavar="FILE", help="save the figures as JSON")
     parser.add_argument("--shown", type=Path, metavar="FILE", help="show saved results without measuring")
-    parser.add_argument("--document", action="store_true", help="write the tables to bench/results/checker_costs.md")
+    parser.add_argument("--document", action="store_true", help="write the tables to bench/results/disk.md")
     options = parser.parse_args(arguments)
     if options.shown is not None:
         results = results_from(options.shown.read_text(encoding="utf-8"))
@@ -123,7 +123,7 @@ def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] =
     if options.save is not None:
         options.save.write_bytes(msgspec.json.format(msgspec.json.encode(results), indent=1) + b"\n")
     if options.document:
-        replace_block(CHECKER_COSTS, COMMAND, shown(results))
+        document(COMMAND, shown(results))
     notify(shown(results))
     return int(any(row.from_disk > MAX_CPU_RATIO * row.in_memory for row in results.rows))
 

@@ -59,15 +59,12 @@ class SearchResult:
     states: int
     steps: int
     depth: int
-    violated: bool
     cpu_seconds: float
     wall_seconds: float
     memory: int
     """Bytes by which the search raised the peak of the process."""
     packed_bytes: int
     """The size of one state in the table."""
-    prepare_seconds: float
-    """CPU seconds for parsing, analysis, code generation and loading, excluding the C compiler."""
     moved: int = 0
     """Bytes read from and written to files. This is available only on Linux."""
 
@@ -91,7 +88,6 @@ def search_here(task: Task) -> SearchResult:
     if task.disk is None:
         build_target(plan_tiers(emitted.program)[-1].target)  # the build to which a long search switches
     native = compile_tiered(emitted) if task.disk is None else compile_model(add_sharding(emitted))
-    prepared = _cpu_seconds()
     limits = Limits(task.threads, task.memory_bytes, task.seconds, stop_at_violation=False)
     resident = _reset_peak()
     moved, before, started = _io_bytes(), _cpu_seconds(), time.perf_counter()
@@ -110,12 +106,10 @@ def search_here(task: Task) -> SearchResult:
         outcome.states,
         outcome.steps,
         outcome.depth,
-        bool(outcome.violations),
         cpu,
         wall,
         max(_peak_bytes() - resident, 0),
         native.emitted.layout.words * 8,
-        prepared,
         _io_bytes() - moved,
     )
 

@@ -8,7 +8,6 @@ from bench.measure import ROOT
 RESULTS = ROOT / "bench" / "results"
 """The directory with each benchmark's saved figures and its page of tables."""
 
-CHECKER_COSTS = RESULTS / "checker_costs.md"
 HEADLINES = ROOT / "docs" / "explanation" / "performance.md"
 """The page of the manual that shows the headline figures."""
 

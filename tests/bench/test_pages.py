@@ -5,31 +5,24 @@ from pathlib import Path
 
 import pytest
 
-from bench import growth, readme
-from bench.tables import CHECKER_COSTS, HEADLINES, RESULTS, document, read_block
+from bench import readme
+from bench.tables import HEADLINES, RESULTS, document, read_block
 
 WITH_HEADLINE = ("explorer", "proofs", "failover")
-MEASURED = (*WITH_HEADLINE, "broken_links", "reduction", "kept", "disk", "cluster", "register")
+MEASURED = (*WITH_HEADLINE, "broken_links", "reduction", "disk", "cluster", "register")
 
 
 @pytest.mark.parametrize("name", MEASURED)
 def test_results_pages_match_saved_results(name: str) -> None:
     bench = import_module(f"bench.{name}")
     saved = bench.results_from((RESULTS / f"{name}.json").read_text(encoding="utf-8"))
-    page = CHECKER_COSTS if name in {"kept", "disk"} else RESULTS / f"{name}.md"
-    assert _read_table(page, bench.COMMAND) == bench.shown(saved).strip("\n")
+    assert _read_table(RESULTS / f"{name}.md", bench.COMMAND) == bench.shown(saved).strip("\n")
     if name in WITH_HEADLINE:
         assert _read_table(HEADLINES, bench.COMMAND) == bench.headline(saved).strip("\n")
 
 
 def test_readme_matches_saved_results() -> None:
     assert _read_table(readme.README, readme.COMMAND) == readme.format_figures().strip("\n"), f"run {readme.COMMAND}"
-
-
-def test_growth_page_matches_saved_results() -> None:
-    points = growth.from_csv((RESULTS / "growth.csv").read_text(encoding="utf-8"))
-    said = (RESULTS / "growth.txt").read_text(encoding="utf-8")
-    assert _read_table(RESULTS / "growth.md", growth.COMMAND) == f"{said}\n{growth.tables(points)}".strip("\n")
 
 
 def test_benchmark_updates_results_and_headline_pages(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

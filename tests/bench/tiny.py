@@ -17,14 +17,13 @@ from importlib import import_module
 from pathlib import Path
 from unittest.mock import patch
 
-from bench import intervals, liveness, proofs
+from bench import intervals, proofs
 from bench.members import Timers
 from bench.search import Task
 
 SAVED = "saved.json"
 SMALL_SEARCH = Task("tests/oracles/raft_election.elect", "3 nodes, term <= 3", reductions=())
 TINY_SPEC = "tests/bench/tiny.elect"
-TINY_TIMED_SPEC = Path("tests/bench/tiny_timed.elect")
 
 
 @dataclass(frozen=True)
@@ -52,10 +51,6 @@ RUNS = {
     "broken_links": TinyRun("--system raft --fault 'one link cut'", {"HOLDS": 0.2, "SETTLES": 0.1, "HEALS": 0.1}),
     # CPU time is read in ticks of 10 ms, so the search must not be much smaller.
     "cluster": TinyRun("", {"MODELS": {"tiny": SMALL_SEARCH}, "WORKERS": (1, 2), "LARGE": 1 << 20}, has_goals=True),
-    "commands": TinyRun(". --only check-violated --runs 1", saves=False, expected_output="`check vote_forgotten`"),
-    "compile_tiers": TinyRun(
-        "--runs 1", {"SPECS": (TINY_SPEC,), "WARM_UP_SPEC": TINY_SPEC, "LEVELS": ("-O0",)}, saves=False
-    ),
     "counterexamples": TinyRun(
         "--limit 600",
         {"SPECS": (Path("spec/broken/half_is_enough.elect"),)},
@@ -71,22 +66,10 @@ RUNS = {
         {"SETUPS": ((Timers(150, 300, 50), ""),)},
         has_goals=True,
     ),
-    "further": TinyRun(f"{TINY_SPEC} --seconds 1", saves=False),
-    "generality": TinyRun("38", expected_output="zen2"),
-    "growth": TinyRun(
-        "--out {directory}", {"NODES": (2,), "TERMS": (1,), "TERMS_FOR_FAULTS": 1, "FAULTS": ("restart",)}, saves=False
-    ),
     "handover": TinyRun("--trials 1", saves=False, expected_output="acts as the leader"),
     "inputs": TinyRun("--seconds 1 --trials 1 --sync-ms 1", has_goals=True, saves=False, expected_output="Ratio"),
     "intervals": TinyRun("--parts 2 --jobs 1", {"SETTINGS": intervals.SETTINGS[:1]}, saves=False),
-    "invariants": TinyRun("spec/protocols/raft.elect --sizes 2", saves=False, expected_output="`raft.elect`"),
-    "kept": TinyRun("", {"ROW": "3 nodes, term <= 2", "DEPTH": 6}),
-    "lateness": TinyRun("--runs 1", {"list_builtin_specs": lambda _: {"tiny": TINY_TIMED_SPEC}}, saves=False),
     "lease_ratio": TinyRun("--renew 2 --retry 1 --delay 1 --tick 1 --drift 0", saves=False),
-    "liveness": TinyRun(
-        "--most 1 --runs 0",
-        {"full": lambda protocol: [liveness.build_bounded_model(protocol, 1, str(protocol.fairness))]},
-    ),
     "logs": TinyRun("--events 1", saves=False, has_goals=True),
     "locks": TinyRun("--rounds 1 --operations 2 --locks 2", {"HOLD_SECONDS": 0.1}, has_goals=True),
     "mistakes": TinyRun("tiny", {"SPECS": Path(TINY_SPEC).parent}),
@@ -109,17 +92,12 @@ RUNS = {
     "register_faults": TinyRun("--faults 1", saves=False, expected_output="Linearizable"),
     "regressions": TinyRun("murphi_drops_conjuncts", expected_output="test_murphi_text.py"),
     "search_floor": TinyRun("--terms 2 --runs 1", saves=False, expected_output="the whole search"),
-    "service_tests": TinyRun("--runs 1", has_goals=True, saves=False, expected_output="0 of 1 failed"),
-    "silent_proxies": TinyRun(
-        "--system production --trials 1", {"SETTLE_SECONDS": 0.1, "SLOW_SECONDS": 0.1}, saves=False
-    ),
     "slow_disks": TinyRun("--trials 1 --sync-ms 1 --without-etcd", expected_output="oneleader"),
     "source_check": TinyRun(
         "loop_depends_on_order", {"list_builtin_specs": dict, "COMPOUND_SEEDS": ()}, expected_output="1 of 1"
     ),
     "source_check_cost": TinyRun("--runs 1", {"SPECS": ("raft",)}, saves=False),
     "verdict_checks": TinyRun("nat_too_narrow", expected_output="1 of 1"),
-    "workflow": TinyRun(f"{TINY_SPEC} --commands check --other . --repeat", saves=False, expected_output="(exit 0)"),
 }
 
 

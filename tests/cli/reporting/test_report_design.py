@@ -9,7 +9,6 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from bench.commands import DRAINING
 from oneleader import __version__
 from oneleader.cli.reporting import verify as report_verify
 from oneleader.spec.source import Source
@@ -191,7 +190,15 @@ def test_invalid_input_writes_no_report(directory: Path, options: tuple[str, ...
 @pytest.mark.external("chromium")
 def test_report_of_an_edited_production_prints_on_five_pages(tmp_path: Path) -> None:
     text = (ROOT / "spec/protocols/production.elect").read_text(encoding="utf-8")
-    for old, new in (DRAINING | {"protocol production": "protocol orders"}).items():
+    edits = {
+        "protocol production": "protocol orders",
+        "    timer election:": "    draining: bool = false\n    timer election:",
+        "on take_over(t) from old_leader if t == term and role == follower:": (
+            "input drain(value: bool):\n    draining := value\n\n"
+            "on take_over(t) from old_leader if t == term and role == follower and not draining:"
+        ),
+    }
+    for old, new in edits.items():
         text = text.replace(old, new)
     (tmp_path / "orders.elect").write_text(text, encoding="utf-8")
     (tmp_path / "node.toml").write_text(f'{CONFIG}clock-drift = "2 %"\ntimers = {{ election = "1 s .. 2 s" }}\n')

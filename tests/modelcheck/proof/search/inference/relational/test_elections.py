@@ -2,10 +2,10 @@
 
 from dataclasses import replace
 from functools import cache
+from pathlib import Path
 
 import pytest
 
-from bench.generality import generate_variant
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.search.inference.atom import make_sample
 from oneleader.modelcheck.proof.search.inference.relational.data_flow import list_state_conditions
@@ -22,13 +22,14 @@ from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Constant, Quantifier
 from oneleader.spec.source import Source
-from oneleader.spec.typechecking.typecheck import check
+from oneleader.spec.typechecking.typecheck import check, load
 from oneleader.spec.types import BOOL
 from tests.modelcheck.proof.search.inference.backward_search_support import make_search
 from tests.paths import ROOT
 
 pytestmark = pytest.mark.slow
 
+SPECS = Path(__file__).with_name("specs")
 PATIENT = ProofOptions((3, None), seconds=120.0, search_seconds=3600.0)
 
 
@@ -107,7 +108,7 @@ def test_election_that_needs_a_clause_with_four_literals_is_proved():
 
 
 def test_invariant_that_fails_only_at_five_nodes_is_repaired():
-    protocol = check(Source("variant.elect", generate_variant(63).text))[0]
+    protocol = load(SPECS / "learners_variant.elect")[0]
     assert prove(protocol, replace(PATIENT, sizes=(5,))).proved
 
 
@@ -145,7 +146,7 @@ def test_election_with_logs_is_proved_unless_nodes_vote_twice(votes_twice):
 
 def test_chain_of_quorum_lemmas_is_replaced_by_a_single_lemma():
     """In this variant, votes and acknowledgements of heartbeats share a message type."""
-    protocol = check(Source("variant.elect", generate_variant(54).text))[0]
+    protocol = load(SPECS / "merged_messages.elect")[0]
     proof = prove(protocol, PATIENT)
     assert proof.proved
     assert sum("_has_vote_quorum" in name for name in proof.clauses) == 1
