@@ -131,8 +131,8 @@ trusted: ## count the lines of code that a proof trusts, by folder
 	    | awk '{ printf "%6d %s\n", $$1, $$2; total += $$1 } END { printf "%6d in total\n", total }'
 
 bench: $(DEV) ## benchmark search and proofs against other tools (needs rumur, spin and gcc)
-	@failed=0; for each in "explorer --save bench/results/explorer.json --document" \
-	    "proofs --save bench/results/proofs.json --document"; do \
+	@failed=0; for each in "checker.explorer --save bench/results/explorer.json --document" \
+	    "prover.proofs --save bench/results/proofs.json --document"; do \
 	    echo "python -m bench.$$each"; $(BIN)/python -m bench.$$each || failed=1; \
 	done; exit $$failed
 

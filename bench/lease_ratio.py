@@ -20,7 +20,7 @@ from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
 
-from bench.tables import markdown_table, replace_block
+from bench.support.tables import markdown_table, replace_block
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.protocol import Protocol

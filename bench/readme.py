@@ -3,13 +3,15 @@
 import statistics
 import textwrap
 
-from bench import explorer, failover, proofs
-from bench.failover_tables import OURS, list_failover_times
-from bench.measure import ROOT
-from bench.members import DEFAULT_TIMERS
-from bench.proof_tables import FROM_SCRATCH
-from bench.tables import RESULTS, replace_block
-from bench.trials import END, KILL, STOP
+from bench.checker import explorer
+from bench.nodes import failover
+from bench.nodes.failover_tables import OURS, list_failover_times
+from bench.nodes.members import DEFAULT_TIMERS
+from bench.nodes.trials import END, KILL, STOP
+from bench.prover import proofs
+from bench.prover.proof_tables import FROM_SCRATCH
+from bench.support.measure import ROOT
+from bench.support.tables import RESULTS, replace_block
 
 COMMAND = "python -m bench.readme"
 README = ROOT / "README.md"

@@ -14,7 +14,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from bench.servers import JARS
+from bench.support.servers import JARS
 from tests.support.ports import free_ports
 
 RECORDING_TIMEOUT_SECONDS = 600.0

@@ -4,8 +4,8 @@ import sys
 
 import pytest
 
-from bench.answers import Cell, ProofReader, format_table, merge_cells, read_answer
-from bench.measure import wait_for_answer
+from bench.checker.answers import Cell, ProofReader, format_table, merge_cells, read_answer
+from bench.support.measure import wait_for_answer
 
 
 @pytest.mark.parametrize(

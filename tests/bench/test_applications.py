@@ -2,7 +2,7 @@
 
 import pytest
 
-from bench.applications import EXAMPLES, RUNS, open_cluster
+from bench.nodes.applications import EXAMPLES, RUNS, open_cluster
 from tests.runtime.application.package_support import write_package
 from tests.support.commands import run_cli
 

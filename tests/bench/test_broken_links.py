@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from bench.broken_links import Results, Trial, shown, summarize_samples
+from bench.nodes.broken_links import Results, Trial, shown, summarize_samples
 
 
 def test_figures_count_leaderless_and_split_brain_seconds() -> None:

@@ -5,10 +5,11 @@ import sys
 
 import pytest
 
-from bench import encoding_check, mutation, saved
-from bench.encoding_check import DetectionResult
-from bench.measure import ROOT
-from bench.tables import RESULTS, read_block
+from bench.soundness import encoding_check, mutation
+from bench.soundness.encoding_check import DetectionResult
+from bench.support import saved
+from bench.support.measure import ROOT
+from bench.support.tables import RESULTS, read_block
 
 pytestmark = pytest.mark.slow
 
@@ -25,7 +26,7 @@ def test_every_fault_replaces_a_function():
 def test_former_misses_are_caught(tmp_path):
     missed = [item.name for item in saved.read(encoding_check.FIRST_TRY, DetectionResult) if item.outcome != "caught"]
     # A fork of this process would inherit the checks that other tests have passed.
-    command = [sys.executable, "-m", "bench.encoding_check", *missed, "--save", tmp_path / "saved.json"]
+    command = [sys.executable, "-m", "bench.soundness.encoding_check", *missed, "--save", tmp_path / "saved.json"]
     subprocess.run(command, cwd=ROOT, check=True)
     assert saved.read(tmp_path / "saved.json", DetectionResult) == [DetectionResult(name, "caught") for name in missed]
 

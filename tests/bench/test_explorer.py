@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from bench.explorer import Goal, Results, StateCountError, evaluate_goals, main, results_from, run_search, shown
-from bench.measure import Measurement, run_process
-from bench.peers import STATES
-from bench.search import SearchError, Task, search
-from bench.tables import markdown_table, read_block, replace_block
+from bench.checker.explorer import Goal, Results, StateCountError, evaluate_goals, main, results_from, run_search, shown
+from bench.checker.peers import STATES
+from bench.checker.search import SearchError, Task, search
+from bench.support.measure import Measurement, run_process
+from bench.support.tables import markdown_table, read_block, replace_block
 
 ROW = "3 nodes, term <= 4"
 OFF, ON = 5_881_161, 980_769

@@ -10,10 +10,10 @@ from random import Random
 
 import pytest
 
-from bench.failover import list_systems, main, results_from, run_round
-from bench.failover_tables import Results, evaluate_goals, nearest_rank_quantile, parse_longest_timeout, shown
-from bench.members import Timers, oneleader, parse_etcd_status, parse_status
-from bench.trials import ALONE, CUT_OFF, END, FLAP, KILL, STOP, Trial
+from bench.nodes.failover import list_systems, main, results_from, run_round
+from bench.nodes.failover_tables import Results, evaluate_goals, nearest_rank_quantile, parse_longest_timeout, shown
+from bench.nodes.members import Timers, oneleader, parse_etcd_status, parse_status
+from bench.nodes.trials import ALONE, CUT_OFF, END, FLAP, KILL, STOP, Trial
 
 OURS, PEER = "oneleader 150-300/50", "etcd 50/10"
 TRIALS = (

@@ -18,7 +18,7 @@ from bench.lease_ratio import (
     format_table,
     main,
 )
-from bench.tables import read_block
+from bench.support.tables import read_block
 from oneleader.spec.typechecking.typecheck import load
 from tests.compiler import needs_compiler
 

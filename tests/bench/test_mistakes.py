@@ -6,8 +6,7 @@ import re
 import msgspec
 import pytest
 
-from bench.measure import FinishedProcess
-from bench.mistakes import (
+from bench.soundness.mistakes import (
     COMMAND,
     PAGE,
     SPECS,
@@ -21,7 +20,8 @@ from bench.mistakes import (
     parse_survey,
     shown,
 )
-from bench.tables import RESULTS, read_block
+from bench.support.measure import FinishedProcess
+from bench.support.tables import RESULTS, read_block
 from oneleader.modelcheck.mutations.classify import NO_TIME
 
 SPEC = """protocol small

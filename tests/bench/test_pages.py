@@ -6,17 +6,25 @@ from pathlib import Path
 import pytest
 
 from bench import readme
-from bench.tables import HEADLINES, RESULTS, document, read_block
+from bench.support.tables import HEADLINES, RESULTS, document, read_block
 
-WITH_HEADLINE = ("explorer", "proofs", "failover")
-MEASURED = (*WITH_HEADLINE, "broken_links", "reduction", "disk", "cluster", "register")
+WITH_HEADLINE = ("checker.explorer", "prover.proofs", "nodes.failover")
+MEASURED = (
+    *WITH_HEADLINE,
+    "nodes.broken_links",
+    "checker.reduction",
+    "checker.disk",
+    "checker.cluster",
+    "nodes.register",
+)
 
 
 @pytest.mark.parametrize("name", MEASURED)
 def test_results_pages_match_saved_results(name: str) -> None:
     bench = import_module(f"bench.{name}")
-    saved = bench.results_from((RESULTS / f"{name}.json").read_text(encoding="utf-8"))
-    assert _read_table(RESULTS / f"{name}.md", bench.COMMAND) == bench.shown(saved).strip("\n")
+    stem = name.rpartition(".")[2]
+    saved = bench.results_from((RESULTS / f"{stem}.json").read_text(encoding="utf-8"))
+    assert _read_table(RESULTS / f"{stem}.md", bench.COMMAND) == bench.shown(saved).strip("\n")
     if name in WITH_HEADLINE:
         assert _read_table(HEADLINES, bench.COMMAND) == bench.headline(saved).strip("\n")
 
@@ -26,8 +34,8 @@ def test_readme_matches_saved_results() -> None:
 
 
 def test_benchmark_updates_results_and_headline_pages(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("bench.tables.RESULTS", tmp_path)
-    monkeypatch.setattr("bench.tables.HEADLINES", tmp_path / "few.md")
+    monkeypatch.setattr("bench.support.tables.RESULTS", tmp_path)
+    monkeypatch.setattr("bench.support.tables.HEADLINES", tmp_path / "few.md")
     command = "python -m bench.tool"
     for name in ("tool.md", "few.md"):
         (tmp_path / name).write_text(f"<!-- written by: {command} -->\n\n<!-- end: {command} -->\n", encoding="utf-8")

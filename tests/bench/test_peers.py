@@ -2,8 +2,7 @@
 
 import pytest
 
-from bench.measure import Job, Measurement, measure_all
-from bench.peers import (
+from bench.checker.peers import (
     ORBITS,
     STATES,
     Order,
@@ -14,6 +13,7 @@ from bench.peers import (
     run_rumur,
     run_spin,
 )
+from bench.support.measure import Job, Measurement, measure_all
 
 VERIFIER = Verifier(
     engine="rumur",

@@ -6,9 +6,8 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from bench import ported
-from bench.measure import FinishedProcess
-from bench.ported import (
+from bench.prover import ported
+from bench.prover.ported import (
     COMMAND,
     PAGE,
     SPECS,
@@ -19,7 +18,8 @@ from bench.ported import (
     parse_attempt,
     shown,
 )
-from bench.tables import RESULTS, read_block
+from bench.support.measure import FinishedProcess
+from bench.support.tables import RESULTS, read_block
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 

@@ -9,10 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from bench.measure import ROOT, FinishedProcess, run_interleaved
-from bench.mypyvy import PATH_VARIABLE, Mypyvy, PeerError, PeerMissingError, classify_run, open_clone, run_mypyvy
-from bench.proof_parts import Part, PartError, load_claims, measure_part
-from bench.proof_tables import (
+from bench.prover.mypyvy import PATH_VARIABLE, Mypyvy, PeerError, PeerMissingError, classify_run, open_clone, run_mypyvy
+from bench.prover.proof_parts import Part, PartError, load_claims, measure_part
+from bench.prover.proof_tables import (
     FROM_SCRATCH,
     GIVEN,
     GIVEN_ANY,
@@ -26,7 +25,7 @@ from bench.proof_tables import (
     list_phase_times,
     shown,
 )
-from bench.proofs import (
+from bench.prover.proofs import (
     BROKEN,
     EXAMPLES,
     REFUTED,
@@ -40,6 +39,7 @@ from bench.proofs import (
     peer_jobs,
     results_from,
 )
+from bench.support.measure import ROOT, FinishedProcess, run_interleaved
 
 
 def command(task: str, answer: str, cpu: float) -> Row:

@@ -7,10 +7,10 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from bench import register
-from bench.linearizability import Operation, find_violation
-from bench.register_faults import parse_history, record_history
-from bench.tables import read_block
+from bench.nodes import register
+from bench.nodes.linearizability import Operation, find_violation
+from bench.nodes.register_faults import parse_history, record_history
+from bench.support.tables import read_block
 
 pytestmark = pytest.mark.slow
 

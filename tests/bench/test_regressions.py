@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from bench import regressions
-from bench.measure import FinishedProcess
-from bench.regressions import Edit, Fault, Result
+from bench.soundness import regressions
+from bench.soundness.regressions import Edit, Fault, Result
+from bench.support.measure import FinishedProcess
 from tests.paths import ROOT
 
 pytestmark = pytest.mark.slow
@@ -36,7 +36,7 @@ def test_fault_applies_once_and_its_tests_exist(name):
 @pytest.mark.parametrize("old", ["no such text", "import "])
 def test_outdated_or_ambiguous_edit_is_rejected(old):
     with pytest.raises(ValueError, match=r"occurs \d+ times"):
-        regressions.edit_sources([Edit("bench/saved.py", old, "")])
+        regressions.edit_sources([Edit("bench/support/saved.py", old, "")])
 
 
 @needs_clone

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import msgspec
 
-from bench import saved
+from bench.support import saved
 
 
 class Row(msgspec.Struct, frozen=True):

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.servers import Server
+from bench.support.servers import Server
 from tests.support.processes import process_state
 
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from bench.slow_disks import ETCD, OURS, Results, Sample, list_missed_goals, shown
-from bench.trials import END, KILL
+from bench.nodes.slow_disks import ETCD, OURS, Results, Sample, list_missed_goals, shown
+from bench.nodes.trials import END, KILL
 
 
 @pytest.mark.parametrize(

@@ -4,8 +4,9 @@ from random import Random
 
 import pytest
 
-from bench import mutation, saved, source_check
-from bench.tables import RESULTS, read_block
+from bench.soundness import mutation, source_check
+from bench.support import saved
+from bench.support.tables import RESULTS, read_block
 from oneleader.modelcheck.source_check import compare
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.parsing.parser import parse

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from bench.split_votes import Cluster, closed_form, expected_earliest, first_round, next_round, solve_chain
+from bench.simulator.split_votes import Cluster, closed_form, expected_earliest, first_round, next_round, solve_chain
 from oneleader.generated.raft.node import PROCESS
 from oneleader.tools.tune.distributions import Constant
 from oneleader.tools.tune.estimates import estimate_mean, estimate_probability

@@ -9,8 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from bench import disk, explorer, mistakes, reduction
-from bench.tables import HEADLINES, RESULTS
+from bench.checker import disk, explorer, reduction
+from bench.soundness import mistakes
+from bench.support.tables import HEADLINES, RESULTS
 from oneleader import __version__
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.overrides import check_from
@@ -22,23 +23,28 @@ from tests.paths import PYTHONPATH, ROOT
 
 pytestmark = pytest.mark.slow
 
-COMMANDS = sorted(path.stem for path in (ROOT / "bench").glob("*.py") if "__main__" in path.read_text("utf-8"))
-SUBPROCESSES = {"search": "explorer", "proof_parts": "proofs"}
+COMMANDS = sorted(
+    ".".join(path.relative_to(ROOT / "bench").with_suffix("").parts)
+    for pattern in ("*.py", "*/*.py")
+    for path in (ROOT / "bench").glob(pattern)
+    if "__main__" in path.read_text("utf-8")
+)
+SUBPROCESSES = {"checker.search": "checker.explorer", "prover.proof_parts": "prover.proofs"}
 """Modules that are not benchmarks, each with a benchmark that runs it as a child process."""
-HELPERS = ("readme", "lease_service")
+HELPERS = ("readme", "support.lease_service")
 """Commands that measure nothing."""
 BENCHMARKS = [name for name in COMMANDS if name not in (*SUBPROCESSES, *HELPERS)]
 TIMEOUT_SECONDS = 600
 
 needs_linux = pytest.mark.skipif(sys.platform != "linux", reason="needs Linux")
 REQUIREMENTS = {
-    "broken_links": [pytest.mark.external("network-tools")],
-    "cluster": [needs_linux, pytest.mark.external("ray")],
-    "inputs": [needs_linux],
-    "locks": [needs_linux, pytest.mark.external("redis", "postgresql")],
-    "peers": [pytest.mark.external("spin")],
-    "regressions": [needs_clone],
-    "slow_disks": [needs_linux, pytest.mark.external("strace")],
+    "nodes.broken_links": [pytest.mark.external("network-tools")],
+    "checker.cluster": [needs_linux, pytest.mark.external("ray")],
+    "nodes.inputs": [needs_linux],
+    "nodes.locks": [needs_linux, pytest.mark.external("redis", "postgresql")],
+    "checker.peers": [pytest.mark.external("spin")],
+    "soundness.regressions": [needs_clone],
+    "nodes.slow_disks": [needs_linux, pytest.mark.external("strace")],
 }
 
 
@@ -77,7 +83,7 @@ def test_every_benchmark_has_a_tiny_run() -> None:
     [pytest.param(name, marks=REQUIREMENTS.get(name, ())) for name in BENCHMARKS],
 )
 def test_benchmark_runs_at_a_tiny_size(name: str, tmp_path: Path) -> None:
-    if name == "broken_links" and not can_break_links():
+    if name == "nodes.broken_links" and not can_break_links():
         pytest.skip("needs the privilege to create network namespaces")
     run, recorded = RUNS[name], read_recorded_figures()
     measured = run_module("tests.bench.tiny", name, str(tmp_path))

@@ -1,12 +1,13 @@
-"""The faults of `bench.verdict_checks` still apply, and only an objection by a check counts as catching one."""
+"""The faults of `verdict_checks.toml` still apply, and only an objection by a check counts as catching one."""
 
 from subprocess import CompletedProcess
 
 import pytest
 
-from bench import saved, verdict_checks
-from bench.mutation import edit_sources
-from bench.tables import RESULTS, read_block
+from bench.soundness import verdict_checks
+from bench.soundness.mutation import edit_sources
+from bench.support import saved
+from bench.support.tables import RESULTS, read_block
 
 FAULTS = verdict_checks.read_faults()
 

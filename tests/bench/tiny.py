@@ -17,9 +17,10 @@ from importlib import import_module
 from pathlib import Path
 from unittest.mock import patch
 
-from bench import intervals, proofs
-from bench.members import Timers
-from bench.search import Task
+from bench.checker.search import Task
+from bench.nodes.members import Timers
+from bench.prover import proofs
+from bench.simulator import intervals
 
 SAVED = "saved.json"
 SMALL_SEARCH = Task("tests/oracles/raft_election.elect", "3 nodes, term <= 3", reductions=())
@@ -46,36 +47,44 @@ class TinyRun:
 
 
 RUNS = {
-    "answers": TinyRun(f"{TINY_SPEC} --limit 600 --disable proof", has_goals=True, expected_output="proof | holds"),
-    "applications": TinyRun("--example consumer --rounds 1", has_goals=True, saves=False, expected_output="records"),
-    "broken_links": TinyRun("--system raft --fault 'one link cut'", {"HOLDS": 0.2, "SETTLES": 0.1, "HEALS": 0.1}),
+    "checker.answers": TinyRun(
+        f"{TINY_SPEC} --limit 600 --disable proof", has_goals=True, expected_output="proof | holds"
+    ),
     # CPU time is read in ticks of 10 ms, so the search must not be much smaller.
-    "cluster": TinyRun("", {"MODELS": {"tiny": SMALL_SEARCH}, "WORKERS": (1, 2), "LARGE": 1 << 20}, has_goals=True),
-    "counterexamples": TinyRun(
+    "checker.cluster": TinyRun(
+        "", {"MODELS": {"tiny": SMALL_SEARCH}, "WORKERS": (1, 2), "LARGE": 1 << 20}, has_goals=True
+    ),
+    "checker.counterexamples": TinyRun(
         "--limit 600",
         {"SPECS": (Path("spec/broken/half_is_enough.elect"),)},
         has_goals=True,
         saves=False,
         expected_output="| yes |",
     ),
-    "disk": TinyRun("--folder {directory}", {"MODELS": {"tiny": SMALL_SEARCH}, "TIMES": 2}, has_goals=True),
-    "encoding_check": TinyRun("ring_axiom_does_not_wrap", expected_output="1 of 1"),
-    "explorer": TinyRun("--terms 2 --runs 1 --without-peers", has_goals=True),
-    "failover": TinyRun(
+    "checker.disk": TinyRun("--folder {directory}", {"MODELS": {"tiny": SMALL_SEARCH}, "TIMES": 2}, has_goals=True),
+    "checker.explorer": TinyRun("--terms 2 --runs 1 --without-peers", has_goals=True),
+    "checker.logs": TinyRun("--events 1", saves=False, has_goals=True),
+    "checker.peers": TinyRun("--terms 2 --runs 1 --engine spin", saves=False),
+    "checker.reduction": TinyRun("", {"ROWS": {"raft": ("raft", "2 nodes, term <= 1")}}),
+    "checker.search_floor": TinyRun("--terms 2 --runs 1", saves=False, expected_output="the whole search"),
+    "lease_ratio": TinyRun("--renew 2 --retry 1 --delay 1 --tick 1 --drift 0", saves=False),
+    "nodes.applications": TinyRun(
+        "--example consumer --rounds 1", has_goals=True, saves=False, expected_output="records"
+    ),
+    "nodes.broken_links": TinyRun("--system raft --fault 'one link cut'", {"HOLDS": 0.2, "SETTLES": 0.1, "HEALS": 0.1}),
+    "nodes.failover": TinyRun(
         "--trials 1 --nodes 3 --flaps 1 --flap-seconds 0.3 --without-etcd",
         {"SETUPS": ((Timers(150, 300, 50), ""),)},
         has_goals=True,
     ),
-    "handover": TinyRun("--trials 1", saves=False, expected_output="acts as the leader"),
-    "inputs": TinyRun("--seconds 1 --trials 1 --sync-ms 1", has_goals=True, saves=False, expected_output="Ratio"),
-    "intervals": TinyRun("--parts 2 --jobs 1", {"SETTINGS": intervals.SETTINGS[:1]}, saves=False),
-    "lease_ratio": TinyRun("--renew 2 --retry 1 --delay 1 --tick 1 --drift 0", saves=False),
-    "logs": TinyRun("--events 1", saves=False, has_goals=True),
-    "locks": TinyRun("--rounds 1 --operations 2 --locks 2", {"HOLD_SECONDS": 0.1}, has_goals=True),
-    "mistakes": TinyRun("tiny", {"SPECS": Path(TINY_SPEC).parent}),
-    "peers": TinyRun("--terms 2 --runs 1 --engine spin", saves=False),
-    "ported": TinyRun("two_phase_commit", expected_output="any number"),
-    "proofs": TinyRun(
+    "nodes.handover": TinyRun("--trials 1", saves=False, expected_output="acts as the leader"),
+    "nodes.inputs": TinyRun("--seconds 1 --trials 1 --sync-ms 1", has_goals=True, saves=False, expected_output="Ratio"),
+    "nodes.locks": TinyRun("--rounds 1 --operations 2 --locks 2", {"HOLD_SECONDS": 0.1}, has_goals=True),
+    "nodes.register": TinyRun("--nodes 3 --writes 5 --runs 1", has_goals=True),
+    "nodes.register_faults": TinyRun("--faults 1", saves=False, expected_output="Linearizable"),
+    "nodes.slow_disks": TinyRun("--trials 1 --sync-ms 1 --without-etcd", expected_output="oneleader"),
+    "prover.ported": TinyRun("two_phase_commit", expected_output="any number"),
+    "prover.proofs": TinyRun(
         "--runs 1",
         {
             "RAFT": TINY_SPEC,
@@ -87,17 +96,15 @@ RUNS = {
         },
         has_goals=True,
     ),
-    "reduction": TinyRun("", {"ROWS": {"raft": ("raft", "2 nodes, term <= 1")}}),
-    "register": TinyRun("--nodes 3 --writes 5 --runs 1", has_goals=True),
-    "register_faults": TinyRun("--faults 1", saves=False, expected_output="Linearizable"),
-    "regressions": TinyRun("murphi_drops_conjuncts", expected_output="test_murphi_text.py"),
-    "search_floor": TinyRun("--terms 2 --runs 1", saves=False, expected_output="the whole search"),
-    "slow_disks": TinyRun("--trials 1 --sync-ms 1 --without-etcd", expected_output="oneleader"),
-    "source_check": TinyRun(
+    "simulator.intervals": TinyRun("--parts 2 --jobs 1", {"SETTINGS": intervals.SETTINGS[:1]}, saves=False),
+    "soundness.encoding_check": TinyRun("ring_axiom_does_not_wrap", expected_output="1 of 1"),
+    "soundness.mistakes": TinyRun("tiny", {"SPECS": Path(TINY_SPEC).parent}),
+    "soundness.regressions": TinyRun("murphi_drops_conjuncts", expected_output="test_murphi_text.py"),
+    "soundness.source_check": TinyRun(
         "loop_depends_on_order", {"list_builtin_specs": dict, "COMPOUND_SEEDS": ()}, expected_output="1 of 1"
     ),
-    "source_check_cost": TinyRun("--runs 1", {"SPECS": ("raft",)}, saves=False),
-    "verdict_checks": TinyRun("nat_too_narrow", expected_output="1 of 1"),
+    "soundness.source_check_cost": TinyRun("--runs 1", {"SPECS": ("raft",)}, saves=False),
+    "soundness.verdict_checks": TinyRun("nat_too_narrow", expected_output="1 of 1"),
 }
 
 

@@ -16,9 +16,9 @@ from tests.support.waiting import TIMEOUT_SECONDS
 pytestmark = pytest.mark.slow
 
 COMMANDS = {
-    "check": ("check", "bench/edits/draining.elect", "--nodes", "5", "--property", "a_leader_is_followed"),
-    "prove": ("prove", "bench/edits/flexible.elect", "--fresh", "--nodes", "3,9,11"),
-    "compare": ("compare", "bench/edits/bully.elect", "--trials", "10000000"),
+    "check": ("check", "bench/specs/edits/draining.elect", "--nodes", "5", "--property", "a_leader_is_followed"),
+    "prove": ("prove", "bench/specs/edits/flexible.elect", "--fresh", "--nodes", "3,9,11"),
+    "compare": ("compare", "bench/specs/edits/bully.elect", "--trials", "10000000"),
 }
 """Commands that need far longer than the test waits."""
 MAX_DELAY_SECONDS = 8

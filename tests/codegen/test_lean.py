@@ -221,7 +221,7 @@ def test_negative_numbers_are_rejected_with_location(line: str, there: str) -> N
 @pytest.mark.external("lean")
 def test_lean_accepts_inferred_invariant(tmp_path: Path) -> None:
     """The whole way, of a spec without an invariant."""
-    spec = ROOT / "bench" / "elections" / "quorum_leader_election.elect"
+    spec = ROOT / "bench/specs/ported/quorum_leader_election.elect"
     certificate = tmp_path / "certificate"
     assert run_cli("prove", spec, "--sizes", "any", "--out", certificate).returncode == 0
     done = run_cli("export", certificate / "proof.elect", "--to", "lean")

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.servers import RedisServer, Server
+from bench.support.servers import RedisServer, Server
 from tests.locks.stores_support import STORES, Store
 from tests.runtime.coordination.servers import started
 from tests.support.postgresql import PostgresServer, run_pgbouncer, run_postgresql

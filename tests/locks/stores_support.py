@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from bench.servers import Server
+from bench.support.servers import Server
 from tests.paths import PYTHONPATH, ROOT
 
 STORES = {

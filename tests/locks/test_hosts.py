@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.servers import Server
+from bench.support.servers import Server
 from tests.locks.stores_support import ENVIRONMENT, STORES, Store
 from tests.support.commands import cli_command
 from tests.support.ports import free_ports

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.servers import Server
+from bench.support.servers import Server
 from tests.docs.markdown import PAGES, blocks
 from tests.locks.stores_support import ENVIRONMENT, STORES, Store, start_python
 from tests.support.ports import free_ports

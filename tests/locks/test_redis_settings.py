@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 import redis
 
-from bench.servers import RedisServer, Server
+from bench.support.servers import RedisServer, Server
 from oneleader import Lock, LockLostError, Once, RejectedError
 from oneleader.runtime.coordination.addresses import service_at
 from oneleader.runtime.coordination.redis import MAX_RENEWAL_INTERVAL_SECONDS, MIN_RESTART_WAIT_SECONDS, RedisLock

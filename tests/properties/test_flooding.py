@@ -36,7 +36,7 @@ from tests.support.profiles import examples
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
-FOLDERS = ("spec/broken", "bench/bugs", "bench/*/broken", "docs/examples/*/broken")
+FOLDERS = ("spec/broken", "bench/specs/safety_bugs", "bench/specs/*/broken", "docs/examples/*/broken")
 BROKEN = sorted(str(path.relative_to(ROOT)) for folder in FOLDERS for path in ROOT.glob(f"{folder}/*.elect"))
 IN_GATE = ("spec/broken/vote_forgotten.elect", "spec/broken/stale_vote_counted.elect", "spec/broken/wiped_disk.elect")
 NOT_FLOODED = Path(__file__).with_name("not_flooded.txt").read_text(encoding="utf-8").splitlines()[1:]

@@ -8,7 +8,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from bench.servers import RedisServer
+from bench.support.servers import RedisServer
 from oneleader import Lock
 from tests.support.postgresql import run_postgresql
 

@@ -12,7 +12,7 @@ from types import SimpleNamespace
 import psycopg
 import pytest
 
-from bench.servers import RedisServer
+from bench.support.servers import RedisServer
 from oneleader import Lock, Once, __version__
 from tests.paths import PYTHONPATH
 from tests.released.places import V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, locate_client, make_environment

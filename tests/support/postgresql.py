@@ -16,7 +16,7 @@ from pathlib import Path
 
 import psycopg
 
-from bench.servers import Server
+from bench.support.servers import Server
 
 USER = "nobody" if os.getuid() == 0 else None
 """Neither server runs as root."""

@@ -10,7 +10,7 @@ from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
 
-from bench.servers import EtcdServer, RedisServer, ZooKeeperServer
+from bench.support.servers import EtcdServer, RedisServer, ZooKeeperServer
 from tests.paths import ROOT
 
 GO_SOURCES = Path("/usr/share/gocode")

@@ -178,7 +178,7 @@ def test_sweep_on_cluster_matches_local_run(asked: tuple[str, ...]) -> None:
 @pytest.mark.external("ray")
 def test_prove_on_cluster_matches_local_run(tmp_path: Path) -> None:
     def proof(*more: str) -> Any:
-        asked = "prove", "bench/elections/quorum_leader_election.elect", "--sizes", "3,any", "--json", *more
+        asked = "prove", "bench/specs/ported/quorum_leader_election.elect", "--sizes", "3,any", "--json", *more
         whole = cli_command(*asked)
         done = subprocess.run(whole, cwd=ROOT, env=cli_environment(), capture_output=True, timeout=600, check=False)
         assert done.returncode == 0, done.stderr

@@ -152,7 +152,7 @@ def test_viewstamped_is_proved_for_three_to_five_replicas() -> None:
     assert found.returncode == 0, found.stdout + found.stderr
 
 
-ELECTION = "bench/elections/simple_election.elect"
+ELECTION = "bench/specs/ported/simple_election.elect"
 CLAUSES = """invariant promises_are_kept: forall promise() from a to p: a.promised == p
 invariant counted_was_sent: forall p in proposer: forall a in p.promises: a.promised == p
 invariant a_quorum_is_behind_it: forall n led with t: quorum({a in acceptor if a.promised == n})

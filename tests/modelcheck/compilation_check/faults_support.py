@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import NamedTuple
 from unittest.mock import patch
 
-from bench.mutation import Edit, mutate
+from bench.soundness.mutation import Edit, mutate
 from oneleader.modelcheck.native import source
 
 SPECS = Path(__file__).with_name("specs")

@@ -5,7 +5,7 @@ from dataclasses import fields
 
 import pytest
 
-from bench import verdict_checks
+from bench.soundness import verdict_checks
 from oneleader import api
 from oneleader.modelcheck.analysis import abstraction
 from oneleader.modelcheck.analysis.reductions import Reductions

@@ -1,7 +1,8 @@
 """A shortcut of the search never changes a verdict.
 
 Each file in `specs` states its verdict in its first line. It stands for one condition in the argument for a shortcut,
-such as those in `analysis.flooding` and `stays_abstraction`. `bench/regressions.toml` has the fault that it detects.
+such as those in `analysis.flooding` and `stays_abstraction`. `bench/soundness/regressions.toml` has the fault that
+it detects.
 """
 
 import re

@@ -4,7 +4,7 @@ from dataclasses import fields, is_dataclass, replace
 
 import pytest
 
-from bench.source_check import Edit, Fault, is_mismatch, mutate_front_end
+from bench.soundness.source_check import Edit, Fault, is_mismatch, mutate_front_end
 from oneleader.spec import protocol as ir
 from oneleader.spec.source import Source
 from oneleader.spec.traversal import transform_tree, walk_nodes

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from bench.servers import EtcdServer, FirstHostingGroup, RedisServer, Server
+from bench.support.servers import EtcdServer, FirstHostingGroup, RedisServer, Server
 from oneleader.runtime.coordination.hosted import HostedLock
 from oneleader.runtime.transport.addresses import Address
 from tests.runtime.coordination import worlds

@@ -12,7 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from bench.servers import STARTUP_TIMEOUT_SECONDS, EtcdServer, Server, ZooKeeperServer, send_request
+from bench.support.servers import STARTUP_TIMEOUT_SECONDS, EtcdServer, Server, ZooKeeperServer, send_request
 from oneleader.runtime.coordination.common.tls import context_for
 from oneleader.runtime.coordination.kubernetes import KubernetesLock
 from tests.runtime.transport.certificates import authority

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.servers import EtcdServer, Server, SlowEtcdServer, TlsEtcdServer
+from bench.support.servers import EtcdServer, Server, SlowEtcdServer, TlsEtcdServer
 from oneleader.runtime.coordination.addresses import service_at
 from oneleader.runtime.coordination.common.tls import context_for
 from oneleader.runtime.coordination.etcd import EtcdLock

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 import pytest
 
-from bench.servers import Server
+from bench.support.servers import Server
 from tests.runtime.coordination import worlds
 from tests.runtime.coordination.servers import ConsulServer, KubernetesServer, started
 from tests.runtime.coordination.test_contract import *  # noqa: F403

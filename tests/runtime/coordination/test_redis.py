@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.servers import RedisServer, Server
+from bench.support.servers import RedisServer, Server
 from oneleader.runtime.coordination.addresses import service_at
 from oneleader.runtime.coordination.drivers.redis_wire import Reply, connect
 from oneleader.runtime.coordination.redis import RedisLock

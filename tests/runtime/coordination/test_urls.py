@@ -13,7 +13,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from bench.servers import Server
+from bench.support.servers import Server
 from oneleader.generated.lease.client import PROCESS
 from oneleader.runtime.at_work import run_node
 from oneleader.runtime.config import Config, ConfigError, Settings, read_settings, settings_of

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from bench.servers import Server, ZooKeeperServer, send_request
+from bench.support.servers import Server, ZooKeeperServer, send_request
 from oneleader.runtime.coordination.addresses import service_at
 from oneleader.runtime.coordination.common.client import import_optional
 from oneleader.runtime.coordination.service import UnavailableError

@@ -10,7 +10,7 @@ from collections.abc import AsyncGenerator, Awaitable, Callable
 from dataclasses import dataclass
 from typing import Protocol, TypeVar
 
-from bench.servers import Server
+from bench.support.servers import Server
 from oneleader.runtime.coordination.addresses import service_at
 from oneleader.runtime.coordination.consul import ConsulLock
 from oneleader.runtime.coordination.etcd import EtcdLock

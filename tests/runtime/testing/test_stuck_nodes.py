@@ -11,7 +11,7 @@ from tests.runtime.application.package_support import NAMES, write_package
 
 pytestmark = pytest.mark.slow
 
-BUGS = ROOT / "bench/bugs/liveness"
+BUGS = ROOT / "bench/specs/liveness_bugs"
 ELECTION_TIMEOUTS = 40
 
 

@@ -11,7 +11,15 @@ from tests.recipes.recipes_support import RECIPES, edit_production
 
 pytestmark = pytest.mark.slow
 
-FOLDERS = ("spec/protocols", "docs/examples/*", "bench/edits", "bench/with_data", "bench/unseen", "bench/bugs/*/fixes")
+FOLDERS = (
+    "spec/protocols",
+    "docs/examples/*",
+    "bench/specs/edits",
+    "bench/specs/application_data",
+    "bench/specs/custom_properties",
+    "bench/specs/custom_properties/held_out",
+    "bench/specs/liveness_bugs/fixes",
+)
 CORRECT = sorted(str(path.relative_to(ROOT)) for folder in FOLDERS for path in ROOT.glob(f"{folder}/*.elect"))
 
 
@@ -50,5 +58,5 @@ def test_recipe_has_no_finding(recipe):
     ],
 )
 def test_known_bug_is_found(name, claim, is_stall):
-    result = next(iter_findings(api.load(ROOT / f"bench/bugs/liveness/{name}.elect")))
+    result = next(iter_findings(api.load(ROOT / f"bench/specs/liveness_bugs/{name}.elect")))
     assert (result.claim.name, result.is_stall) == (claim, is_stall)

@@ -51,7 +51,7 @@ def test_walks_find_bug_that_needs_consecutive_maximal_delays(seed: int) -> None
 
 
 def test_coarsest_view_holds_application_data_alone() -> None:
-    text = (ROOT / "bench/bugs/old_term_commit.elect").read_text(encoding="utf-8")
+    text = (ROOT / "bench/specs/safety_bugs/old_term_commit.elect").read_text(encoding="utf-8")
     data, with_election = (
         {name for _, name in view} for view in choose_views(models.model(text, (3,), {"term": 1}).protocol)
     )
@@ -60,7 +60,7 @@ def test_coarsest_view_holds_application_data_alone() -> None:
 
 
 def test_walks_find_bug_that_needs_four_elections() -> None:
-    text = (ROOT / "bench/bugs/old_term_commit.elect").read_text(encoding="utf-8")
+    text = (ROOT / "bench/specs/safety_bugs/old_term_commit.elect").read_text(encoding="utf-8")
     explorer = compile_walker(models.model(text, (3,), {"term": 4}), Reductions())
     found = walk(explorer, Limits(), seed=1, steps=4_000_000)
     assert [hit.checked.name for hit in found.outcome.violations] == ["no_commit_is_lost"]

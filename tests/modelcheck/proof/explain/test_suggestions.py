@@ -115,7 +115,7 @@ def test_obligation_that_fails_at_every_size_is_listed_once():
     [
         ("spec/protocols/raft", "leaders_were_elected"),
         ("spec/protocols/raft", "votes_are_remembered"),
-        ("bench/elections/raymond", "one_holds"),
+        ("bench/specs/ported/raymond", "one_holds"),
     ],
 )
 def test_suggestion_replaces_a_deleted_clause(spec, name):

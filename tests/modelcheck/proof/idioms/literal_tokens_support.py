@@ -2,7 +2,7 @@
 
 from tests.paths import ROOT
 
-ELECTION = (ROOT / "bench" / "elections" / "simple_election.elect").read_text(encoding="utf-8")
+ELECTION = (ROOT / "bench/specs/ported/simple_election.elect").read_text(encoding="utf-8")
 INVARIANT = {
     "promises_are_kept": "forall promise() from a to p: a.promised == p",
     "counted_was_sent": "forall p in proposer: forall a in p.promises: a.promised == p",

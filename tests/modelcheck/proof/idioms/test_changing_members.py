@@ -39,7 +39,7 @@ pytestmark = pytest.mark.slow
 HERE = Path(__file__).with_name("members")
 PATIENT = ProofOptions((3, None), seconds=120.0, search_seconds=3600.0)
 MEMBERS = list_builtin_specs()["members"].read_text()
-MONGO = (ROOT / "bench" / "elections" / "mongo_reconfig.elect").read_text()
+MONGO = (ROOT / "bench/specs/ported/mongo_reconfig.elect").read_text()
 SPECS = {
     "members": MEMBERS.partition(", elected by")[0] + "\n",
     "mongo": MONGO.partition("# Why there is one")[0],

@@ -14,7 +14,7 @@ from tests.paths import ROOT
 
 pytestmark = pytest.mark.slow
 
-HERE = ROOT / "bench/elections"
+HERE = ROOT / "bench/specs/ported"
 SPEC = (HERE / "flexible_paxos.elect").read_text(encoding="utf-8")
 CLAUSES = (HERE / "flexible_paxos.invariant").read_text(encoding="utf-8")
 

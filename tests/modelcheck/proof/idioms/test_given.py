@@ -83,7 +83,7 @@ def test_bmc_rejects_given_constants() -> None:
 
 
 def test_ring_with_arbitrary_ids_is_proved_for_any_size() -> None:
-    text = (Path("bench/elections") / "ring_ids.elect").read_text(encoding="utf-8")
+    text = (Path("bench/specs/ported") / "ring_ids.elect").read_text(encoding="utf-8")
     proof = prove(api.parse(text), ProofOptions((3, None)))
     assert_invariant_refuted(api.parse(text.replace("elif i > id:", "else:")), proof)
 

@@ -50,7 +50,7 @@ BROKEN = {
 
 
 def load(name, *edits):
-    paths = (folder / f"{name}.elect" for folder in (Path(__file__).with_name("rounds"), ROOT / "bench/elections"))
+    paths = (folder / f"{name}.elect" for folder in (Path(__file__).with_name("rounds"), ROOT / "bench/specs/ported"))
     text = next(filter(Path.exists, paths)).read_text(encoding="utf-8")
     for old, new in edits:
         assert text.count(old) == 1

@@ -259,7 +259,7 @@ def test_search_stops_at_once_if_a_lease_relies_on_a_delay_that_a_crash_suspends
 
 
 def test_lease_that_relies_on_the_order_of_messages_gets_one_search_and_one_size():
-    protocol = api.load(ROOT / "bench" / "elections" / "phxpaxos_master.elect")
+    protocol = api.load(ROOT / "bench/specs/ported/phxpaxos_master.elect")
     lines = []
     proof = prove(protocol, replace(PATIENT, sizes=(3, 4, None)), RunContext(report=lines.append))
     assert sum(line.startswith("sampled") for line in lines) == 1

@@ -381,5 +381,5 @@ def test_rewrites_that_preserve_the_meaning_preserve_the_verdict(names, forgets_
 
 
 def test_invariant_is_repaired_if_its_counterexample_needs_four_replies():
-    protocol = api.load(ROOT / "bench" / "elections" / "ratis.elect")
+    protocol = api.load(ROOT / "bench/specs/ported/ratis.elect")
     assert prove(protocol, ProofOptions((3, 4), seconds=120.0, search_seconds=3600.0)).proved

@@ -16,7 +16,7 @@ def list_clause_names(text):
 
 
 def test_new_field_of_a_message_keeps_the_stored_proof():
-    text = (ROOT / "bench/edits/health.elect").read_text()
+    text = (ROOT / "bench/specs/edits/health.elect").read_text()
     protocol = api.parse(text.replace("safety a_sick_node_never_leads", "# This needs a new clause"))
     assert prove_from_stored(protocol, ProofOptions(sizes=(3,))).proved
 

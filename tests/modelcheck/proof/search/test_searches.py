@@ -16,7 +16,7 @@ from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from tests.paths import ROOT
 
-ELECTIONS = ROOT / "bench" / "elections"
+ELECTIONS = ROOT / "bench/specs/ported"
 MANY_NUMBERS = """protocol many
 process node:
     a: nat = 0

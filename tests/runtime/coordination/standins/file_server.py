@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from bench.servers import Server, send_request
+from bench.support.servers import Server, send_request
 from oneleader.runtime.coordination.common.records import RecordLock, Snapshot
 from oneleader.runtime.coordination.file import FileRecord
 from oneleader.runtime.coordination.service import UnavailableError

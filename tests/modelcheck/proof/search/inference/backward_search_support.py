@@ -9,7 +9,7 @@ from oneleader.modelcheck.proof.search.inference.templates.template_clauses impo
 from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds, make_untimed_setting
 from tests.paths import ROOT
 
-ELECTION = (ROOT / "bench" / "elections" / "quorum_leader_election.elect").read_text(encoding="utf-8")
+ELECTION = (ROOT / "bench/specs/ported/quorum_leader_election.elect").read_text(encoding="utf-8")
 SHORT_TEMPLATES = partial(TemplateClauses, has_long_clauses=False, tolerates_loss=False)
 
 

@@ -15,7 +15,7 @@ from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.controls_support import assert_invariant_refuted, assert_refuted, prove_with_first_search
 
-ELECTIONS = Path("bench/elections")
+ELECTIONS = Path("bench/specs/ported")
 SECONDS = 1800
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(SECONDS)]

@@ -52,7 +52,7 @@ def test_broken_clause_holds_before_step_and_fails_after():
 
 
 def test_actor_of_every_kind_is_exactly_one_process():
-    setting = make_untimed_setting(load(ROOT / "bench/elections/simple_election.elect")[0], 2)
+    setting = make_untimed_setting(load(ROOT / "bench/specs/ported/simple_election.elect")[0], 2)
     world = SmallWorld(abstract_quorums(setting, frozenset()), range(2))
     for kind, everyone in setting.processes.items():
         cases = [world.literal(equal(actor_term(kind), process)) for process in everyone]

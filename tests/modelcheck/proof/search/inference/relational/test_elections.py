@@ -35,7 +35,7 @@ PATIENT = ProofOptions((3, None), seconds=120.0, search_seconds=3600.0)
 
 @cache
 def load_election(name, *replacements):
-    text = (ROOT / f"bench/elections/{name}.elect").read_text(encoding="utf-8")
+    text = (ROOT / f"bench/specs/ported/{name}.elect").read_text(encoding="utf-8")
     for old, new in replacements:
         assert old in text
         text = text.replace(old, new)
@@ -135,7 +135,7 @@ def test_no_invariant_is_found_for_a_broken_election(name, right, wrong):
 
 @pytest.mark.parametrize("votes_twice", [False, True])
 def test_election_with_logs_is_proved_unless_nodes_vote_twice(votes_twice):
-    text = (ROOT / "bench" / "elections" / "raft_log.elect").read_text(encoding="utf-8")
+    text = (ROOT / "bench/specs/ported/raft_log.elect").read_text(encoding="utf-8")
     text = text[: text.index("safety leader_completeness")] + text[text.index("reachable ") :]
     if votes_twice:
         text = text.replace("voted_for in {none, candidate} and ", "")

@@ -14,7 +14,7 @@ from tests.paths import ROOT
 
 pytestmark = pytest.mark.slow
 
-ELECTIONS = ROOT / "bench/elections"
+ELECTIONS = ROOT / "bench/specs/ported"
 PATIENT = ProofOptions((3, None), seconds=120.0, search_seconds=3600.0)
 
 

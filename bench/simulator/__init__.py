@@ -1,0 +1,1 @@
+"""Checks of the statistics of the simulator behind `tune` and `compare`."""

@@ -1,0 +1,1 @@
+"""Measurement code and servers that the benchmarks and the tests share."""
