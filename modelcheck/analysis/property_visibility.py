@@ -61,8 +61,8 @@ def compute_read_set(protocol: Protocol, checked: CheckedProperty) -> ReadSet:
         named = frozenset(
             islice(_iter_witness_variables(expression, is_wanted=not checked.is_violation), MAX_NAMED_PROCESSES)
         )
-        sight = _compute_sight(protocol, checked.declared.about, (expression,), named)
-        return replace(sight, own=sight.own | find_watched(protocol, (checked.declared,)))
+        read_set = _build_read_set(protocol, checked.declared.about, (expression,), named)
+        return replace(read_set, own=read_set.own | find_watched(protocol, (checked.declared,)))
     leader = protocol.leader
     if leader is None or checked.name not in (TOKEN_NEVER_GOES_BACKWARDS, LEADER_HOLDS_QUORUM):
         return ReadSet(None, frozenset(), frozenset())
@@ -71,11 +71,11 @@ def compute_read_set(protocol: Protocol, checked: CheckedProperty) -> ReadSet:
         parts = (leader.condition, is_own_quorum(protocol, leader.elected_by) or leader.elected_by)
         if (quorum := find_constant_quorum(protocol)) is not None:
             parts += (quorum.body,)
-    sight = _compute_sight(protocol, leader.kind, parts, frozenset())
-    return replace(sight, own=sight.own | {(leader.kind, "up")})
+    read_set = _build_read_set(protocol, leader.kind, parts, frozenset())
+    return replace(read_set, own=read_set.own | {(leader.kind, "up")})
 
 
-def _compute_sight(protocol: Protocol, about: str | None, parts: tuple[object, ...], named: frozenset[int]) -> ReadSet:
+def _build_read_set(protocol: Protocol, about: str | None, parts: tuple[object, ...], named: frozenset[int]) -> ReadSet:
     # A definition that is inlined twice binds the same variable twice, possibly to different processes.
     bound = [part.variable.identity for part in find_nodes(parts, ir.Quantification)]
     named = frozenset(identity for identity in named if bound.count(identity) == 1)

@@ -57,10 +57,10 @@ static const uint64_t lasting_bits{masks} = {_emit_mask_table(context, _iter_las
 /* A property is evaluated for each process in [`first`, `last`), or for no process, and on a step only if the step
  * changes something that it reads. It sees the `own` fields of that process and of `named` further processes. Of the
  * remaining processes it sees only the `others` fields, or nothing if `is_alone` is set. */
-static const struct sight {{
+static const struct read_set {{
     uint32_t in_step, is_alone, named, first, last;
     uint64_t own{masks}, others{masks};
-}} sights[] = {{{", ".join(_emit_visibility(context, checked) for checked in context.properties)}}};
+}} read_sets[] = {{{", ".join(_emit_visibility(context, checked) for checked in context.properties)}}};
 
 static inline int is_found(uint32_t property, const uint64_t *from, const uint64_t *rows, int64_t me)
 {{
@@ -122,14 +122,14 @@ def _iter_lasting_masks(context: EmitContext) -> Iterator[tuple[int, dict[int, i
 
 
 def _emit_visibility(context: EmitContext, checked: CheckedProperty) -> str:
-    sight = compute_read_set(context.model.protocol, checked)
+    read_set = compute_read_set(context.model.protocol, checked)
     offsets = [0, *accumulate(context.model.sizes)]
-    index = None if sight.about is None else context.model.kind_index[sight.about]
+    index = None if read_set.about is None else context.model.kind_index[read_set.about]
     first, last = (offsets[-1], offsets[-1] + 1) if index is None else offsets[index : index + 2]
 
     def read(places: Places) -> list[tuple[int, dict[int, int]]]:
         return [(context.model.kind_index[kind], read_masks(context, kind, name)) for kind, name in places]
 
-    tables = read(sight.own), read(sight.others)
-    numbers = f"{int(checked.in_step)}, {int(sight.is_alone)}, {sight.named}, {first}, {last}"
+    tables = read(read_set.own), read(read_set.others)
+    numbers = f"{int(checked.in_step)}, {int(read_set.is_alone)}, {read_set.named}, {first}, {last}"
     return f"\n    {{{numbers}, {', '.join(_emit_mask_table(context, bits) for bits in tables)}}}"

@@ -110,8 +110,8 @@ FAULTS = {
     ),
     "represented-state-overwritten": Fault(
         "partial_order/check_properties.c",
-        "if (g->held[i].is_heard)\n                continue;",
-        "if (g->held[i].is_heard) { copy_words(rows + ROW_OF(p), g->held[i].row, WORDS_OF(p)); continue; }",
+        "if (g->locals[i].is_visible)\n                continue;",
+        "if (g->locals[i].is_visible) { copy_words(rows + ROW_OF(p), g->locals[i].row, WORDS_OF(p)); continue; }",
         "unasked.elect",
         "--without partial-order",
         "partial_order",

@@ -1,4 +1,4 @@
-"""Partial order reduction: what only shows where several processes have moved unheard, and what it saves."""
+"""Partial order reduction: what only shows where several processes have taken invisible steps, and what it saves."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ step who_is_alone_moves at watcher: next(saw) != saw
 
 
 def test_por_does_not_mistake_branching_paths_for_cycles() -> None:
-    """And a failure that is met on a circle is found where it is; nobody else's step is judged where there is none."""
+    """And a failure that is met on a cycle is found where it is; nobody else's step is judged where there is none."""
     model = models.model(PARTING, (1, 1))
     full = everything(build_explorer(model))
     assert [hit.checked.name for hit in full.hits] == ["failure"]

@@ -15,7 +15,7 @@ static inline int look_alike(const struct ahead *a, uint32_t p, uint32_t one, ui
 {
     uint64_t different = 0;
     for (int i = 0; i < WORDS_OF(p); i++)
-        different |= (a->followed.held[one].row[i] ^ a->followed.held[other].row[i]) & seen[i];
+        different |= (a->followed.locals[one].row[i] ^ a->followed.locals[other].row[i]) & seen[i];
     return different == 0;
 }
 
@@ -29,14 +29,14 @@ static inline void view_add(const struct ahead *a, uint32_t p, struct views *v, 
 
 static inline struct views views_at_rest(const struct ahead *a, uint32_t p, const uint64_t *seen, struct move *room)
 {
-    const uint16_t first = (uint16_t)a->first_held[p];
+    const uint16_t first = (uint16_t)a->first_local[p];
     struct views v = {room, 1};
     uint64_t varies = 0;
     room[0] = (struct move){first, first, first};
     for (int i = 0; i < WORDS_OF(p); i++)
         varies |= a->varies[ROW_OF(p) + i] & seen[i];
-    for (uint32_t i = first + 1u; varies && i < a->first_held[p + 1]; i++)
-        if (!a->followed.held[i].is_heard)
+    for (uint32_t i = first + 1u; varies && i < a->first_local[p + 1]; i++)
+        if (!a->followed.locals[i].is_visible)
             view_add(a, p, &v, (struct move){(uint16_t)i, (uint16_t)i, (uint16_t)i}, seen);
     return v;
 }
@@ -63,8 +63,8 @@ static inline int is_found_in_some(struct ahead *a, uint32_t property, int64_t m
     for (;;) {
         for (uint32_t k = 0; k < changed; k++) {
             const struct move m = views[k].moves[at[k]];
-            copy_words(from + ROW_OF(some[k]), a->followed.held[m.from].row, WORDS_OF(some[k]));
-            copy_words(rows + ROW_OF(some[k]), a->followed.held[m.to].row, WORDS_OF(some[k]));
+            copy_words(from + ROW_OF(some[k]), a->followed.locals[m.from].row, WORDS_OF(some[k]));
+            copy_words(rows + ROW_OF(some[k]), a->followed.locals[m.to].row, WORDS_OF(some[k]));
         }
         if ((found = is_found(property, from, rows, me))) {
             for (a->shown_count = 0; a->shown_count < count; a->shown_count++)
@@ -77,8 +77,8 @@ static inline int is_found_in_some(struct ahead *a, uint32_t property, int64_t m
             break;
     }
     for (uint32_t k = 0; k < count; k++) {
-        copy_words(from + ROW_OF(some[k]), a->followed.held[a->first_held[some[k]]].row, WORDS_OF(some[k]));
-        copy_words(rows + ROW_OF(some[k]), a->followed.held[a->first_held[some[k]]].row, WORDS_OF(some[k]));
+        copy_words(from + ROW_OF(some[k]), a->followed.locals[a->first_local[some[k]]].row, WORDS_OF(some[k]));
+        copy_words(rows + ROW_OF(some[k]), a->followed.locals[a->first_local[some[k]]].row, WORDS_OF(some[k]));
     }
     return found;
 }
@@ -88,18 +88,18 @@ static inline int is_found_in_some(struct ahead *a, uint32_t property, int64_t m
 static int is_found_alone(struct ahead *a, uint32_t property, uint64_t *from, uint64_t *rows)
 {
     const struct graph *g = &a->followed;
-    const struct sight *s = &sights[property];
+    const struct read_set *s = &read_sets[property];
     const struct move *first = NULL, *last = NULL; /* the first and last moves that the property applies to */
     for (const struct move *m = g->moves; s->in_step && m < g->moves + g->move_count; m++) {
-        const uint32_t p = g->held[m->from].process;
+        const uint32_t p = g->locals[m->from].process;
         if (look_alike(a, p, m->from, m->to, s->own[KIND_OF(p)]))
             continue;
         first = first ? first : m;
         last = m;
         if (p < s->first || p >= s->last)
             continue;
-        copy_words(from + ROW_OF(p), g->held[m->from].row, WORDS_OF(p));
-        copy_words(rows + ROW_OF(p), g->held[m->to].row, WORDS_OF(p));
+        copy_words(from + ROW_OF(p), g->locals[m->from].row, WORDS_OF(p));
+        copy_words(rows + ROW_OF(p), g->locals[m->to].row, WORDS_OF(p));
         if (is_found(property, from, rows, p - s->first)) {
             a->shown[0] = m->from;
             a->shown_count = 1;
@@ -108,13 +108,13 @@ static int is_found_alone(struct ahead *a, uint32_t property, uint64_t *from, ui
     }
     for (uint32_t p = s->first; p < s->last; p++) {
         /* A step property is evaluated for every process, including those that do not take the step. */
-        const struct move *others = first && g->held[first->from].process == p ? last : first;
-        if (s->in_step && (!others || g->held[others->from].process == p))
+        const struct move *others = first && g->locals[first->from].process == p ? last : first;
+        if (s->in_step && (!others || g->locals[others->from].process == p))
             continue;
-        for (uint32_t i = a->first_held[p]; i < a->first_held[p + 1]; i++) {
-            if (g->held[i].is_heard)
+        for (uint32_t i = a->first_local[p]; i < a->first_local[p + 1]; i++) {
+            if (g->locals[i].is_visible)
                 continue;
-            copy_words(rows + ROW_OF(p), g->held[i].row, WORDS_OF(p));
+            copy_words(rows + ROW_OF(p), g->locals[i].row, WORDS_OF(p));
             if (is_found(property, rows, rows, p - s->first)) {
                 a->shown[0] = (uint16_t)i;
                 a->shown_count = 1;
@@ -148,7 +148,8 @@ static inline int look_at(struct worker *w, uint32_t property, const struct view
         some[count] = p;
         count += p == actor || views[count].count > 1;
     }
-    if (*is_wanted && is_found_in_some(&w->ahead, property, me - sights[property].first, some, views, count, from, rows)) {
+    if (*is_wanted &&
+        is_found_in_some(&w->ahead, property, me - read_sets[property].first, some, views, count, from, rows)) {
         found_in_step(w, property);
         *is_wanted = 0;
     }
@@ -160,7 +161,7 @@ static inline int look_at(struct worker *w, uint32_t property, const struct view
 static inline int look_at_each(struct worker *w, uint32_t property, const struct views_of_all *all, uint32_t actor,
                                int *is_wanted, uint64_t *from, uint64_t *rows)
 {
-    const struct sight *s = &sights[property];
+    const struct read_set *s = &read_sets[property];
     for (uint32_t me = s->first; me < s->last; me++) {
         uint32_t more[PROCESSES + 2], count = 0;
         for (uint32_t p = 0; s->named && p < PROCESSES; p++)
@@ -180,7 +181,7 @@ static inline int look_at_each(struct worker *w, uint32_t property, const struct
 static int look_for(struct worker *w, uint32_t property, uint64_t *from, uint64_t *rows)
 {
     struct ahead *a = &w->ahead;
-    const struct sight *s = &sights[property];
+    const struct read_set *s = &read_sets[property];
     struct views_of_all all;
     struct move *room = a->views;
     int is_wanted = !w->decided[property];
@@ -209,12 +210,12 @@ static double states_at_rest(struct ahead *a)
     double states = 1;
     memset(a->varies, 0, sizeof a->varies);
     for (uint32_t p = 0; p < PROCESSES; p++) {
-        const struct held *first = &a->followed.held[a->first_held[p]];
+        const struct local_state *first = &a->followed.locals[a->first_local[p]];
         uint32_t silent = 0;
-        for (const struct held *h = first; h < a->followed.held + a->first_held[p + 1]; h++) {
-            silent += !h->is_heard;
+        for (const struct local_state *local = first; local < a->followed.locals + a->first_local[p + 1]; local++) {
+            silent += !local->is_visible;
             for (int i = 0; i < WORDS_OF(p); i++)
-                a->varies[ROW_OF(p) + i] |= h->is_heard ? 0 : h->row[i] ^ first->row[i];
+                a->varies[ROW_OF(p) + i] |= local->is_visible ? 0 : local->row[i] ^ first->row[i];
         }
         states *= silent;
     }
@@ -228,11 +229,11 @@ static int look_for_all(struct worker *w, const uint64_t *stored)
     const int are_few = states_at_rest(&w->ahead) <= MOST_VIEWS;
     for (uint32_t property = 1; property < TOO_MUCH; property++) {
         uint64_t from[ROW_WORDS], rows[ROW_WORDS];
-        if (w->decided[property] && (sights[property].is_alone || (are_few && !sights[property].in_step)))
+        if (w->decided[property] && (read_sets[property].is_alone || (are_few && !read_sets[property].in_step)))
             continue;
         memcpy(from, stored, sizeof from);
         memcpy(rows, stored, sizeof rows);
-        if (sights[property].is_alone) {
+        if (read_sets[property].is_alone) {
             if (is_found_alone(&w->ahead, property, from, rows))
                 found_in_step(w, property);
         } else if (!look_for(w, property, from, rows)) {

@@ -8,7 +8,7 @@ static void first_state(struct worker *w, uint64_t *state, struct way *way)
     unpack(state, rows);
     if (way)
         way_add(way, rows);
-    circles_round(w, NULL, rows, way);
+    cycles_run_all(w, NULL, rows, way);
     state_of(rows, state);
 }
 
@@ -26,7 +26,7 @@ static void successor(struct worker *w, const uint64_t *stored, uint32_t p, cons
     memcpy(rows, stored, sizeof rows);
     row_take(rows, p, end->row);
     copy_words(rows + WORLD_AT, end->world, WORLD_WORDS);
-    circles_round(w, stored, rows, way);
+    cycles_run_all(w, stored, rows, way);
     state_of(rows, state);
 }
 

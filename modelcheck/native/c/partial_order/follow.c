@@ -1,16 +1,17 @@
 /* Explore each process separately through its invisible steps, up to and including the first visible step. */
 
 /* Return the slot of a local state of the current process, or the free slot where it belongs. */
-static inline uint32_t held_slot(const struct graph *g, const uint64_t *row, const uint64_t *world)
+static inline uint32_t local_slot(const struct graph *g, const uint64_t *row, const uint64_t *world)
 {
     const uint32_t p = g->process;
     uint64_t hash = WORLD_WORDS ? world[0] + p : p;
     for (int i = 0; i < WORDS_OF(p); i++)
         hash = multiply_mix(hash ^ row[i], UINT64_C(0xa0761d6478bd642f));
-    uint32_t slot = (uint32_t)(hash % HELD_SLOTS);
-    for (; g->slots[slot]; slot = (slot + 1) % HELD_SLOTS) {
-        const struct held *h = &g->held[g->slots[slot] - 1];
-        if (h->process == p && same_words(h->row, row, WORDS_OF(p)) && same_words(h->world, world, WORLD_WORDS))
+    uint32_t slot = (uint32_t)(hash % LOCAL_SLOTS);
+    for (; g->slots[slot]; slot = (slot + 1) % LOCAL_SLOTS) {
+        const struct local_state *local = &g->locals[g->slots[slot] - 1];
+        if (local->process == p && same_words(local->row, row, WORDS_OF(p)) &&
+            same_words(local->world, world, WORLD_WORDS))
             break;
     }
     return slot;
@@ -18,24 +19,24 @@ static inline uint32_t held_slot(const struct graph *g, const uint64_t *row, con
 
 /* Return the index of a local state of the current process, adding it if it is new. If the graph is full, set
  * `is_full` and return a meaningless index. */
-static inline uint32_t held_number(struct graph *g, const uint64_t *row, const uint64_t *world, int is_heard)
+static inline uint32_t local_number(struct graph *g, const uint64_t *row, const uint64_t *world, int is_visible)
 {
-    const uint32_t p = g->process, slot = held_slot(g, row, world);
+    const uint32_t p = g->process, slot = local_slot(g, row, world);
     if (g->slots[slot])
         return g->slots[slot] - 1u;
-    if (g->held_count == MOST_HELD) {
+    if (g->local_count == MOST_LOCALS) {
         g->is_full = 1;
         return 0;
     }
-    struct held *h = &g->held[g->held_count];
-    copy_words(h->row, row, WORDS_OF(p));
-    copy_words(h->world, world, WORLD_WORDS);
-    h->process = (uint16_t)p;
-    h->came_from = (uint16_t)g->at;
-    h->slot = (uint16_t)slot;
-    h->is_heard = (uint16_t)is_heard;
-    g->slots[slot] = (uint16_t)++g->held_count;
-    return g->held_count - 1;
+    struct local_state *local = &g->locals[g->local_count];
+    copy_words(local->row, row, WORDS_OF(p));
+    copy_words(local->world, world, WORLD_WORDS);
+    local->process = (uint16_t)p;
+    local->came_from = (uint16_t)g->at;
+    local->slot = (uint16_t)slot;
+    local->is_visible = (uint16_t)is_visible;
+    g->slots[slot] = (uint16_t)++g->local_count;
+    return g->local_count - 1;
 }
 
 static inline void move_add(struct graph *g, uint32_t to, uint32_t sending)
@@ -47,9 +48,9 @@ static inline void move_add(struct graph *g, uint32_t to, uint32_t sending)
 
 static inline void graph_clear(struct graph *g)
 {
-    for (uint32_t i = 0; i < g->held_count; i++)
-        g->slots[g->held[i].slot] = 0;
-    g->held_count = g->move_count = 0;
+    for (uint32_t i = 0; i < g->local_count; i++)
+        g->slots[g->locals[i].slot] = 0;
+    g->local_count = g->move_count = 0;
     g->is_full = 0;
 }
 
@@ -59,11 +60,11 @@ static void graph_add(struct worker *w, struct graph *g, uint32_t p, const uint6
     uint64_t rows[ROW_WORDS];
     memcpy(rows, from, sizeof rows);
     g->process = p;
-    g->first = g->at = g->held_count;
-    held_number(g, rows + ROW_OF(p), rows + WORLD_AT, 0);
-    for (; g->at < g->held_count && !g->is_full; g->at++)
-        if (!g->held[g->at].is_heard) {
-            copy_words(rows + ROW_OF(p), g->held[g->at].row, WORDS_OF(p));
+    g->first = g->at = g->local_count;
+    local_number(g, rows + ROW_OF(p), rows + WORLD_AT, 0);
+    for (; g->at < g->local_count && !g->is_full; g->at++)
+        if (!g->locals[g->at].is_visible) {
+            copy_words(rows + ROW_OF(p), g->locals[g->at].row, WORDS_OF(p));
             steps_of(w, rows, p, p + 1);
         }
 }
@@ -72,15 +73,15 @@ static inline void step_followed(struct ahead *a, const uint64_t *rows)
 {
     struct graph *g = &a->followed;
     const uint32_t p = g->process;
-    const struct held *first = &g->held[g->first];
-    uint64_t row[LOCAL_WORDS], heard = !same_words(rows + WORLD_AT, first->world, WORLD_WORDS);
+    const struct local_state *first = &g->locals[g->first];
+    uint64_t row[LOCAL_WORDS], effects = !same_words(rows + WORLD_AT, first->world, WORLD_WORDS);
     for (int i = 0; i < WORDS_OF(p); i++) {
         row[i] = rows[ROW_OF(p) + i] & a->kept[ROW_OF(p) + i];
-        heard |= (row[i] ^ first->row[i]) & (sent_bits[KIND_OF(p)][i] | led_bits[KIND_OF(p)][i]);
+        effects |= (row[i] ^ first->row[i]) & (sent_bits[KIND_OF(p)][i] | led_bits[KIND_OF(p)][i]);
     }
-    if (same_words(row, g->held[g->at].row, WORDS_OF(p)))
+    if (same_words(row, g->locals[g->at].row, WORDS_OF(p)))
         return; /* a fault that changes only dead data can be treated as not having happened, so it is not counted */
-    const uint32_t to = held_number(g, row, rows + WORLD_AT, heard != 0);
+    const uint32_t to = local_number(g, row, rows + WORLD_AT, effects != 0);
     if (LOOKS_AT_STEPS)
         move_add(g, to, to);
 }
@@ -117,22 +118,22 @@ static void graph_save(struct ahead *a, struct known_graph *known, const uint64_
     const struct graph *g = &a->followed;
     struct known_graphs *all = &a->graphs;
     const uint32_t p = g->process, first_move = a->first_move[p];
-    const uint32_t held_count = g->held_count - g->first, move_count = g->move_count - first_move;
-    if (all->held_count + held_count > KNOWN_HELD || all->move_count + move_count > KNOWN_MOVES) {
+    const uint32_t local_count = g->local_count - g->first, move_count = g->move_count - first_move;
+    if (all->local_count + local_count > KNOWN_LOCALS || all->move_count + move_count > KNOWN_MOVES) {
         all->generation++;
-        all->held_count = all->move_count = 0;
+        all->local_count = all->move_count = 0;
     }
-    *known = (struct known_graph){.process = p, .generation = all->generation, .first_held = all->held_count,
-                                  .first_move = all->move_count, .held_count = (uint16_t)held_count,
+    *known = (struct known_graph){.process = p, .generation = all->generation, .first_local = all->local_count,
+                                  .first_move = all->move_count, .local_count = (uint16_t)local_count,
                                   .move_count = (uint16_t)move_count};
     copy_words(known->given, a->inputs[p].given, MODEL_WORDS);
     copy_words(known->wanted, a->inputs[p].wanted, WORDS_OF(p));
-    for (uint32_t k = g->first; k < g->held_count; k++) {
-        struct held *h = &all->held[all->held_count++];
-        *h = g->held[k];
-        h->came_from -= g->first;
+    for (uint32_t k = g->first; k < g->local_count; k++) {
+        struct local_state *local = &all->locals[all->local_count++];
+        *local = g->locals[k];
+        local->came_from -= g->first;
         for (int i = 0; i < WORDS_OF(p); i++)
-            h->row[i] &= ~(stored[ROW_OF(p) + i] & sent_bits[KIND_OF(p)][i]);
+            local->row[i] &= ~(stored[ROW_OF(p) + i] & sent_bits[KIND_OF(p)][i]);
     }
     for (const struct move *m = g->moves + first_move; m < g->moves + g->move_count; m++)
         all->moves[all->move_count++] = (struct move){m->from - g->first, m->to - g->first, m->to - g->first};
@@ -142,22 +143,23 @@ static void graph_save(struct ahead *a, struct known_graph *known, const uint64_
 static inline void graph_load(struct ahead *a, const struct known_graph *known, const uint64_t *stored)
 {
     struct graph *g = &a->followed;
-    const uint32_t p = known->process, first = g->held_count;
-    if (first + known->held_count > MOST_HELD || g->move_count + known->move_count > MOST_MOVES) {
+    const uint32_t p = known->process, first = g->local_count;
+    if (first + known->local_count > MOST_LOCALS || g->move_count + known->move_count > MOST_MOVES) {
         g->is_full = 1;
         return;
     }
-    const struct held *saved = a->graphs.held + known->first_held;
+    const struct local_state *saved = a->graphs.locals + known->first_local;
     const struct move *m = a->graphs.moves + known->first_move;
-    for (struct held *h = g->held + first, *end = h + known->held_count; h < end; h++, saved++) {
-        *h = *saved;
-        h->came_from += first;
+    for (struct local_state *local = g->locals + first, *end = local + known->local_count;
+         local < end; local++, saved++) {
+        *local = *saved;
+        local->came_from += first;
         for (int i = 0; i < WORDS_OF(p); i++)
-            h->row[i] |= stored[ROW_OF(p) + i] & sent_bits[KIND_OF(p)][i];
+            local->row[i] |= stored[ROW_OF(p) + i] & sent_bits[KIND_OF(p)][i];
     }
     for (struct move *to = g->moves + g->move_count, *end = to + known->move_count; to < end; to++, m++)
         *to = (struct move){m->from + first, m->to + first, m->to + first};
-    g->held_count += known->held_count;
+    g->local_count += known->local_count;
     g->move_count += known->move_count;
 }
 
@@ -197,7 +199,7 @@ static int follow_each(struct worker *w, const uint64_t *stored)
     graph_clear(g);
     for (uint32_t p = 0; p < PROCESSES && !g->is_full; p++) {
         follow_known(w, p, stored);
-        a->first_held[p + 1] = g->held_count;
+        a->first_local[p + 1] = g->local_count;
         a->first_move[p + 1] = g->move_count;
     }
     return !g->is_full;

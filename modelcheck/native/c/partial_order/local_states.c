@@ -16,7 +16,7 @@ API void *search_scratch_new(void)
 
 API void search_scratch_free(void *scratch) { free(scratch); }
 
-API uint64_t search_most_local_states(void) { return MOST_HELD + 1; }
+API uint64_t search_most_local_states(void) { return MOST_LOCALS + 1; }
 
 /* Write a record for each local state, and one for the fault counters, whose owner is PROCESSES. A record is the
  * owner, followed by a packed state without messages in which all other rows are zero. Returns the number of
@@ -29,13 +29,13 @@ API uint64_t search_local_states(void *scratch, const uint64_t *state, uint64_t 
     unpack(state, stored);
     if (!follow_each(w, stored))
         return 0;
-    for (const struct held *h = g->held; h < g->held + g->held_count; h++) {
-        if (h->is_heard)
+    for (const struct local_state *local = g->locals; local < g->locals + g->local_count; local++) {
+        if (local->is_visible)
             continue;
         memset(rows, 0, sizeof rows);
-        for (int i = 0; i < WORDS_OF(h->process); i++)
-            rows[ROW_OF(h->process) + i] = h->row[i] & ~sent_bits[KIND_OF(h->process)][i];
-        local_state_add(h->process, rows, out, count++);
+        for (int i = 0; i < WORDS_OF(local->process); i++)
+            rows[ROW_OF(local->process) + i] = local->row[i] & ~sent_bits[KIND_OF(local->process)][i];
+        local_state_add(local->process, rows, out, count++);
     }
     memset(rows, 0, sizeof rows);
     copy_words(rows + WORLD_AT, stored + WORLD_AT, WORLD_WORDS);

@@ -1,11 +1,10 @@
 /* Per-thread state for expanding a state with partial-order reduction. For the soundness argument, see __init__.py
  * in this directory and docs/how-to/large-models.md#partial-order-reduction.
  *
- * A step is *visible* ("heard" in identifiers) if it sends a new message that is not dead, makes a process lead with
- * a new token, or uses up a counted fault. All other steps are *invisible*. A stored state represents all states
- * that invisible steps reach from it. These states are never built. Instead, each process is explored separately
- * (follow.c), and properties are evaluated on the combinations of local states that they can distinguish
- * (check_properties.c).
+ * A step is *visible* if it sends a new message that is not dead, makes a process lead with a new token, or uses up
+ * a counted fault. All other steps are *invisible*. A stored state represents all states that invisible steps reach
+ * from it. These states are never built. Instead, each process is explored separately (follow.c), and properties are
+ * evaluated on the combinations of local states that they can distinguish (check_properties.c).
  *
  * A successor results from any invisible steps of one process, followed by one visible step (expand.c). It also
  * contains the messages that the process can send on a longer path to the same local state (subsuming_paths.c), and
@@ -18,16 +17,16 @@
  *   lasting_bits[kind]                               the bits that rarely return to an earlier value
  *   needed_by(p, rows, bits)                         the messages to a process that are not dead
  *   steps_of(worker, from, first, last)              tries the steps of some processes; each calls step_ahead()
- *   sights[property]                                 the bits that the property reads
+ *   read_sets[property]                              the bits that the property reads
  *   is_found(property, from, rows, me)               whether the property is violated or witnessed */
 #include <stdint.h>
 
-#ifndef MOST_HELD
-#define MOST_HELD 4096
+#ifndef MOST_LOCALS
+#define MOST_LOCALS 4096
 #endif
 #define TOO_MUCH (MODEL_PROPERTIES - 1) /* pseudo-property: a state represents too many; stops the search */
-#define MOST_MOVES (8 * MOST_HELD)
-#define HELD_SLOTS (2 * MOST_HELD)
+#define MOST_MOVES (8 * MOST_LOCALS)
+#define LOCAL_SLOTS (2 * MOST_LOCALS)
 #ifndef IS_FLOODED
 #define IS_FLOODED 0
 #endif
@@ -36,17 +35,17 @@
 #define FEW_ENDS (IS_FLOODED ? 24 : 6)
 #define ENDS_KNOWN ((CACHE_FACTOR << 21) / sizeof(struct ends) + 1)
 #define GRAPHS_KNOWN ((CACHE_FACTOR << 21) / sizeof(struct known_graph) + 1)
-#define KNOWN_HELD (IS_FLOODED ? (1 << 24) / sizeof(struct held) + MOST_HELD : 1 << 16)
+#define KNOWN_LOCALS (IS_FLOODED ? (1 << 24) / sizeof(struct local_state) + MOST_LOCALS : 1 << 16)
 #define KNOWN_MOVES (CACHE_FACTOR << 18)
-#define CIRCLES_KNOWN ((CACHE_FACTOR << 21) / sizeof(struct circle) + 1)
+#define CYCLES_KNOWN ((CACHE_FACTOR << 21) / sizeof(struct known_cycles) + 1)
 
-/* A local state of a process. It is reached by invisible steps, followed by one visible step if `is_heard` is set. */
-struct held {
+/* A local state of a process. It is reached by invisible steps, followed by one visible step if `is_visible` is set. */
+struct local_state {
     uint64_t row[LOCAL_WORDS], world[WORLD_WORDS ? WORLD_WORDS : 1];
-    uint16_t process, came_from, slot, is_heard;
+    uint16_t process, came_from, slot, is_visible;
 };
 
-/* An edge between local states, as indices into `held`. In the graph `circled`, `to` omits the messages that the
+/* An edge between local states, as indices into `locals`. In `cycle_graph`, `to` omits the messages that the
  * step sent and `sending` includes them. */
 struct move {
     uint16_t from, to, sending;
@@ -54,15 +53,15 @@ struct move {
 
 struct graph {
     uint32_t process, first, at; /* the process being explored, its first local state and its current one */
-    uint32_t held_count, move_count;
+    uint32_t local_count, move_count;
     int is_full;
-    uint16_t slots[HELD_SLOTS]; /* hash table: 1 + an index into `held`, or 0 if free */
+    uint16_t slots[LOCAL_SLOTS]; /* hash table: 1 + an index into `locals`, or 0 if free */
     struct move moves[MOST_MOVES];
-    struct held held[MOST_HELD];
+    struct local_state locals[MOST_LOCALS];
 };
 
 /* A cache entry: the row of a process after its local cycles, keyed by its local state and deliverable messages. */
-struct circle {
+struct known_cycles {
     uint64_t given[MODEL_WORDS], process, row[LOCAL_WORDS];
 };
 
@@ -71,21 +70,21 @@ struct way {
     uint64_t *states, count, room;
 };
 
-/* The chosen path to a strongly connected component (SCC, "circle") of a process's local graph. */
-struct detour {
-    uint64_t inside[LOCAL_WORDS]; /* messages sent within the SCC */
-    uint64_t heard[LOCAL_WORDS];  /* `inside`, plus the messages sent and tokens led with on the path */
-    uint16_t first;               /* a local state in the SCC */
-    uint16_t by;                  /* the edge by which the path enters the SCC */
-    uint16_t last_heard;          /* the SCC on the path after which all steps are invisible */
+/* The chosen path to a strongly connected component (SCC) of a process's local graph. */
+struct subsuming_path {
+    uint64_t inside[LOCAL_WORDS];  /* messages sent within the SCC */
+    uint64_t effects[LOCAL_WORDS]; /* `inside`, plus the messages sent and tokens led with on the path */
+    uint16_t first;                /* a local state in the SCC */
+    uint16_t by;                   /* the edge by which the path enters the SCC */
+    uint16_t last_visible;         /* the SCC on the path after which all steps are invisible */
 };
 
-struct detours {
+struct subsuming_paths {
     uint64_t wanted[LOCAL_WORDS]; /* the bits of a row that only a visible step can set */
-    uint32_t open_count, sorted_count, circle_count;
-    uint16_t first_move[MOST_HELD + 1], visit_of[MOST_HELD], circle_of[MOST_HELD]; /* by local state */
-    uint16_t open[MOST_HELD], sorted[MOST_HELD]; /* Tarjan's stack, and the local states sorted by SCC */
-    struct detour to[MOST_HELD];
+    uint32_t open_count, sorted_count, scc_count;
+    uint16_t first_move[MOST_LOCALS + 1], visit_of[MOST_LOCALS], scc_of[MOST_LOCALS]; /* by local state */
+    uint16_t open[MOST_LOCALS], sorted[MOST_LOCALS]; /* Tarjan's stack, and the local states sorted by SCC */
+    struct subsuming_path to[MOST_LOCALS];
 };
 
 /* The local state after a visible step or its subsuming path. Of the messages, it contains only the new ones. */
@@ -104,14 +103,14 @@ struct ends {
  * ranges of two pools. They are numbered from 0, and the local states contain only the new messages. */
 struct known_graph {
     uint64_t given[MODEL_WORDS], wanted[LOCAL_WORDS];
-    uint32_t process, generation, first_held, first_move;
-    uint16_t held_count, move_count;
+    uint32_t process, generation, first_local, first_move;
+    uint16_t local_count, move_count;
 };
 
 struct known_graphs {
-    uint32_t generation, held_count, move_count; /* emptying the pools starts a new generation */
+    uint32_t generation, local_count, move_count; /* emptying the pools starts a new generation */
     struct known_graph entries[GRAPHS_KNOWN];
-    struct held held[KNOWN_HELD];
+    struct local_state locals[KNOWN_LOCALS];
     struct move moves[KNOWN_MOVES];
 };
 
@@ -123,20 +122,20 @@ struct inputs {
 };
 
 struct ahead {
-    enum { FOLLOWING, CIRCLES, DETOURS } doing;
-    uint32_t first_held[PROCESSES + 1], first_move[PROCESSES + 1];
+    enum { FOLLOWING, CYCLES, SUBSUMING_PATHS } doing;
+    uint32_t first_local[PROCESSES + 1], first_move[PROCESSES + 1];
     uint64_t kept[ROW_WORDS];  /* mask of all bits except those of dead messages */
     uint64_t varies[ROW_WORDS]; /* mask of the bits that invisible steps change */
     uint16_t shown[PROCESSES]; /* local states that processes must reach to produce the hit */
     uint32_t shown_count;
     int has_failed; /* whether a step of the process being explored has failed */
     struct inputs inputs[PROCESSES];
-    struct graph followed, circled;
-    struct detours detours;
-    struct end ends[MOST_HELD];
+    struct graph followed, cycle_graph;
+    struct subsuming_paths paths;
+    struct end ends[MOST_LOCALS];
     struct ends ends_known[ENDS_KNOWN];
-    struct move views[2 * (MOST_HELD + MOST_MOVES)];
-    struct circle circles[CIRCLES_KNOWN];
+    struct move views[2 * (MOST_LOCALS + MOST_MOVES)];
+    struct known_cycles known_cycles[CYCLES_KNOWN];
     struct known_graphs graphs;
 };
 

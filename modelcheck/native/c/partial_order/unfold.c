@@ -4,30 +4,30 @@
 #define API __attribute__((visibility("default")))
 
 /* Record the steps by which an explored process reached local state `number`. */
-static void way_to_held(const struct graph *g, uint32_t number, uint64_t *rows, struct way *way)
+static void way_to_local(const struct graph *g, uint32_t number, uint64_t *rows, struct way *way)
 {
-    if (g->held[number].came_from == number)
+    if (g->locals[number].came_from == number)
         return;
-    way_to_held(g, g->held[number].came_from, rows, way);
-    const struct held *h = &g->held[number];
-    copy_words(rows + ROW_OF(h->process), h->row, WORDS_OF(h->process));
-    copy_words(rows + WORLD_AT, h->world, WORLD_WORDS);
+    way_to_local(g, g->locals[number].came_from, rows, way);
+    const struct local_state *local = &g->locals[number];
+    copy_words(rows + ROW_OF(local->process), local->row, WORDS_OF(local->process));
+    copy_words(rows + WORLD_AT, local->world, WORLD_WORDS);
     way_add(way, rows);
 }
 
 /* Record the steps of a subsuming path, and return its last local state. The path leaves each SCC only after it has
  * sent all messages of that SCC. */
-static uint32_t way_of_detour(const struct ahead *a, const struct detour *detour, uint64_t *rows, struct way *way)
+static uint32_t way_of_path(const struct ahead *a, const struct subsuming_path *path, uint64_t *rows, struct way *way)
 {
-    const struct graph *g = &a->circled;
-    const struct detours *d = &a->detours;
+    const struct graph *g = &a->cycle_graph;
+    const struct subsuming_paths *d = &a->paths;
     uint32_t at = 0;
-    if (detour->by != UNNUMBERED) {
-        const struct move *by = &g->moves[detour->by];
-        at = way_by(g, way_of_detour(a, &d->to[d->circle_of[by->from]], rows, way), by, rows, way);
+    if (path->by != UNNUMBERED) {
+        const struct move *by = &g->moves[path->by];
+        at = way_by(g, way_of_path(a, &d->to[d->scc_of[by->from]], rows, way), by, rows, way);
     }
     for (const struct move *m = g->moves; m < g->moves + g->move_count; m++)
-        if (&d->to[d->circle_of[m->from]] == detour && &d->to[d->circle_of[m->to]] == detour && sends_news(g, m, rows))
+        if (&d->to[d->scc_of[m->from]] == path && &d->to[d->scc_of[m->to]] == path && sends_news(g, m, rows))
             at = way_by(g, at, m, rows, way);
     return at;
 }
@@ -38,19 +38,19 @@ static void way_to_end(struct worker *w, const uint64_t *stored, uint32_t p, con
     struct ahead *a = &w->ahead;
     uint64_t rows[ROW_WORDS];
     memcpy(rows, stored, sizeof rows);
-    detours_find(w, p, stored);
-    for (uint32_t i = a->first_held[p]; i < a->first_held[p + 1]; i++) {
-        const struct held *h = &a->followed.held[i];
-        if (!h->is_heard)
+    paths_find(w, p, stored);
+    for (uint32_t i = a->first_local[p]; i < a->first_local[p + 1]; i++) {
+        const struct local_state *local = &a->followed.locals[i];
+        if (!local->is_visible)
             continue;
-        const struct detour *detour = detour_for(a, h);
-        const struct end found = end_of(a, h, detour);
+        const struct subsuming_path *path = path_for(a, local);
+        const struct end found = end_of(a, local, path);
         if (memcmp(&found, end, sizeof found))
             continue;
-        if (detour)
-            way_between(&a->circled, way_of_detour(a, detour, rows, way), detour->first, rows, way);
+        if (path)
+            way_between(&a->cycle_graph, way_of_path(a, path, rows, way), path->first, rows, way);
         else
-            way_to_held(&a->followed, i, rows, way);
+            way_to_local(&a->followed, i, rows, way);
         return;
     }
 }
@@ -61,7 +61,7 @@ static void way_to_next(struct worker *w, const uint64_t *state, const uint64_t 
     unpack(state, stored);
     follow_each(w, stored);
     for (uint32_t p = 0; p < PROCESSES; p++) {
-        detours_of(&w->ahead, p);
+        paths_select(&w->ahead, p);
         for (const struct end *end = w->ahead.ends, *last = end + ends_find(w, p, stored); end < last; end++) {
             successor(w, stored, p, end, found, NULL);
             if (same_words(found, next, MODEL_WORDS)) {
@@ -92,7 +92,7 @@ API uint64_t search_unfolded(const uint64_t *path, uint64_t count, uint32_t prop
     if (follow_each(w, rows))
         look_for_all(w, rows);
     for (uint32_t k = 0; k < w->ahead.shown_count; k++)
-        way_to_held(&w->ahead.followed, w->ahead.shown[k], rows, &way);
+        way_to_local(&w->ahead.followed, w->ahead.shown[k], rows, &way);
     free(w);
     return way.count;
 }
