@@ -24,13 +24,11 @@ from oneleader.modelcheck.native.bindings.checkpoint import CheckpointedSearch, 
 from oneleader.modelcheck.native.bindings.engine import (
     Explorer,
     NativeSearch,
-    NumberOverflowError,
     Words,
     compile_tiered,
 )
 from oneleader.modelcheck.native.bindings.trace_reconstruction import EngineMismatchError
-from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
-from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
+from oneleader.modelcheck.native.errors import NativeError
 
 Watch = Callable[[Progress], None]
 
@@ -63,7 +61,7 @@ def _search(problem: InclusionProblem, limits: Limits, watch: Watch | None, fold
     began = time.monotonic()
     try:
         return search_natively(problem, limits, watch, folder)
-    except (CompilerNotFoundError, CompilationError, UnsupportedModelError, NumberOverflowError):
+    except NativeError:
         remaining = limits.seconds and max(limits.seconds - (time.monotonic() - began), 0.001)
         return reference.search(problem, Limits(seconds=remaining, max_depth=limits.max_depth, run=limits.run), watch)
 
@@ -73,7 +71,7 @@ def search_natively(
 ) -> SearchResult:
     """Search with the compiled model.
 
-    Raises CompilerNotFoundError, CompilationError, UnsupportedModelError or NumberOverflowError.
+    Raises NativeError.
     """
     began = time.monotonic()
     both = build_product(problem)

@@ -36,9 +36,8 @@ from oneleader.modelcheck.liveness.graphs.packed_graph import SearchStoppedError
 from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Aids
 from oneleader.modelcheck.liveness.searches.elections import CUT, ELECTS, IN_OFFICE, Elections, explore_elections
 from oneleader.modelcheck.liveness.searches.pipeline import make_time_check
-from oneleader.modelcheck.native.bindings.engine import NumberOverflowError
-from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
-from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
+from oneleader.modelcheck.native.compilation.build import CompilationError
+from oneleader.modelcheck.native.errors import NativeError
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.spec.environment import (
@@ -196,7 +195,7 @@ class NativeEngine:
             )
             try:
                 self._known[sizes] = self._stack.enter_context(explore_elections(model, self.further, limits))
-            except (CompilerNotFoundError, CompilationError, UnsupportedModelError, NumberOverflowError) as error:
+            except NativeError as error:
                 self._known[sizes] = None
                 self._has_failed_to_compile |= isinstance(error, CompilationError)
             except MemoryError:

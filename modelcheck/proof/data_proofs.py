@@ -10,6 +10,7 @@ from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.cpu_budget import CpuBudget
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE
+from oneleader.modelcheck.native.errors import NATIVE_ERRORS
 from oneleader.modelcheck.proof.search.attempts import (
     ONLY_FIXED_SIZES,
     TRIAL_SECONDS,
@@ -31,7 +32,6 @@ from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.scope import Assumptions
 from oneleader.modelcheck.proof.trusted.solving.discharge import discharge
 from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProof
-from oneleader.modelcheck.search.walks import NATIVE_ERRORS
 from oneleader.spec.diagnostics import SpecError
 
 NAME = "the search for an invariant about data"

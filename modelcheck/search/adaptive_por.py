@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.base.outcome import Hit, Status
 from oneleader.modelcheck.base.run import STOP_ERRORS
-from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
+from oneleader.modelcheck.native.errors import BuildError
 from oneleader.modelcheck.native.generation.partial_order import TOO_MUCH
 from oneleader.modelcheck.native.states.state_layout import Layout
 from oneleader.modelcheck.search.engines import EngineUnavailableError, Search, compile_search
@@ -53,7 +53,7 @@ def _compile_reduced(searcher: Searcher, witnesses: tuple[Hit, ...], options: Op
     model = replace(searcher.model, only=names - {hit.checked.name for hit in witnesses})
     try:
         return compile_search(model, replace(searcher.analysis, partial_order=True), options, is_long=is_long)
-    except (CompilerNotFoundError, CompilationError) as problem:
+    except BuildError as problem:
         raise EngineUnavailableError(f"{problem}; try --without partial-order") from problem
 
 

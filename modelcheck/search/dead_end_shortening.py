@@ -10,9 +10,10 @@ from oneleader.modelcheck.base.run import STOP_ERRORS, RunContext
 from oneleader.modelcheck.liveness.results import RecoversResult
 from oneleader.modelcheck.liveness.searches.recovers import check_recovers
 from oneleader.modelcheck.native.compilation.build import UNOPTIMISED
+from oneleader.modelcheck.native.errors import NATIVE_ERRORS
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.searcher import limit_memory
-from oneleader.modelcheck.search.walks import NATIVE_ERRORS, can_walk
+from oneleader.modelcheck.search.walks import can_walk
 from oneleader.modelcheck.semantics.model import Model
 
 

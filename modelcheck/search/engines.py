@@ -30,13 +30,13 @@ from oneleader.modelcheck.native.bindings.checkpoint import (
 from oneleader.modelcheck.native.bindings.engine import NativeSearch, NumberOverflowError, compile_model, compile_tiered
 from oneleader.modelcheck.native.bindings.shard import add_sharding
 from oneleader.modelcheck.native.bindings.trace_reconstruction import EngineMismatchError, reconstruct_trace
-from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
 from oneleader.modelcheck.native.compilation.precompile import find_reductions
 from oneleader.modelcheck.native.compilation.tiers import precompile_specialized
+from oneleader.modelcheck.native.errors import BuildError, NativeUnavailableError
 from oneleader.modelcheck.native.generation.emit import emit
 from oneleader.modelcheck.native.partial_order.expand_trace import as_asked, expand_trace
 from oneleader.modelcheck.native.states.fingerprints import bound_collision_probability
-from oneleader.modelcheck.native.states.state_layout import Layout, UnsupportedModelError
+from oneleader.modelcheck.native.states.state_layout import Layout
 from oneleader.modelcheck.search import no_compiler
 from oneleader.modelcheck.search.memoizing_engine import MemoizingSearch, can_memoize
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions, Options
@@ -89,12 +89,12 @@ def prepare_engine(model: Model, options: Options) -> Engine:
         return prepare_python_engine(model)
     try:
         return prepare_native_engine(model, options)
-    except (CompilerNotFoundError, CompilationError, UnsupportedModelError) as problem:
+    except NativeUnavailableError as problem:
         if option is not None:
             raise EngineUnavailableError(f"{option} needs the native engine: {problem}") from problem
         if options.choice.engine is EngineKind.NATIVE:
             raise EngineUnavailableError(str(problem)) from problem
-        if isinstance(problem, UnsupportedModelError):
+        if not isinstance(problem, BuildError):
             return prepare_python_engine(model, (f"using the slower Python engine: {problem}",))
         state_limit = math.inf if options.limits.seconds else no_compiler.compute_state_limit(options.python_states)
         return prepare_python_engine(model, (no_compiler.describe_fallback(problem),), state_limit=state_limit)
@@ -173,7 +173,7 @@ def _drop_unselected_properties(model: Model) -> Model:
 def compile_search(model: Model, reductions: Reductions, options: Options, *, is_long: bool = False) -> Search:
     """Compile a model and return a factory for its search.
 
-    Raises CompilerNotFoundError, CompilationError or UnsupportedModelError.
+    Raises NativeUnavailableError.
     """
     checkpoint_directory, distribution, run = options.checkpoint_directory, options.distribution, options.run
     emitted = emit(model, reductions)
@@ -233,7 +233,7 @@ class _NativeSearchAdapter:
             outcome = self._search.run(watch)
         except NumberOverflowError as problem:
             raise EngineUnavailableError(f"{problem}; use --engine python, which has unbounded integers") from problem
-        except (CompilerNotFoundError, CompilationError) as problem:
+        except BuildError as problem:
             raise EngineUnavailableError(f"a worker cannot compile the model: {problem}") from problem
         request_search_check(self._explorer, outcome, self._run)
         if self._explorer.reductions.partial_order:

@@ -15,7 +15,7 @@ from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import STOP_ERRORS
 from oneleader.modelcheck.compilation_check.requests import request_abstraction_check
 from oneleader.modelcheck.native.bindings.engine import SHORT_SEARCH_STATES
-from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
+from oneleader.modelcheck.native.errors import BuildError
 from oneleader.modelcheck.search.adaptive_abstraction import search_in_turns
 from oneleader.modelcheck.search.adaptive_por import ABANDONED_REMARK, search_reduced
 from oneleader.modelcheck.search.engines import EngineUnavailableError, find_native_option, prepare_native_engine
@@ -90,7 +90,7 @@ def _search_abstraction(
     request_abstraction_check(searcher.model, abstraction, options.run)
     try:
         engine = prepare_native_engine(abstraction.model, options, is_long=True)
-    except (CompilerNotFoundError, CompilationError) as problem:
+    except BuildError as problem:
         raise EngineUnavailableError(f"{problem}; try --without partial-order") from problem
 
     def search_abstract(max_states: int) -> SearchResult:

@@ -11,11 +11,10 @@ from oneleader.modelcheck.base.outcome import Outcome
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.check import liveness_properties
 from oneleader.modelcheck.liveness.graphs.packed_graph import precompile_leads_to
-from oneleader.modelcheck.native.compilation.build import CompilerNotFoundError
 from oneleader.modelcheck.native.compilation.precompile import can_start_build, prepare
 from oneleader.modelcheck.native.compilation.tiers import precompile_shared
+from oneleader.modelcheck.native.errors import NativeUnavailableError
 from oneleader.modelcheck.native.generation.emit import emit
-from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
 from oneleader.modelcheck.search.engines import precompile_search
 from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.semantics.model import Model
@@ -38,7 +37,7 @@ def precompile_ahead(
     for start_build in _plan_builds(model, outcome, later_models, choice):
         if not can_start_build(run):
             return
-        with suppress(CompilerNotFoundError, UnsupportedModelError):  # The search itself reports these.
+        with suppress(NativeUnavailableError):  # The search itself reports these.
             # An earlier model may have done so already.
             prepare((start_build.func, start_build.args), partial(start_build, run), run)
 

@@ -18,6 +18,7 @@ from oneleader.modelcheck.native.compilation.build import (
     find_compilers,
     get_requested_compiler,
 )
+from oneleader.modelcheck.native.errors import BuildError
 from oneleader.modelcheck.search.verdict import Exploration, PythonLimit
 from oneleader.modelcheck.semantics.model import Model
 
@@ -26,7 +27,7 @@ MAX_STATES_FOR_LIVENESS = 1_000
 """A liveness check raises the bounds and crashes nodes, and takes about ten times as long as the safety search."""
 
 
-def describe_fallback(problem: CompilerNotFoundError | CompilationError) -> str:
+def describe_fallback(problem: BuildError) -> str:
     """Explain why the Python engine is used, what it leaves out, and how to get the native engine."""
     return (
         f"using the slower Python engine: {problem}. By default it skips sizes once it has explored {MAX_STATES:,} "
@@ -38,12 +39,12 @@ def diagnose_compiler() -> str | None:
     """Return why C code cannot be compiled and how to fix that, or None if it can."""
     try:
         build("int probe;")
-    except (CompilerNotFoundError, CompilationError) as problem:
+    except BuildError as problem:
         return f"{problem}; {_suggest_fix(problem)}"
     return None
 
 
-def _suggest_fix(problem: CompilerNotFoundError | CompilationError) -> str:
+def _suggest_fix(problem: BuildError) -> str:
     fix = f"install gcc or clang, or ziglang: {format_install_command('ziglang')}"
     if isinstance(problem, CompilationError) and problem.is_disk_full:
         fix = "free some disk space, or set ONELEADER_CACHE to a directory on another disk"

@@ -17,10 +17,9 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch, NumberOverflowError, compile_tiered
 from oneleader.modelcheck.native.bindings.random_walk import compile_walker, walk
 from oneleader.modelcheck.native.bindings.trace_reconstruction import reconstruct_trace
-from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
 from oneleader.modelcheck.native.compilation.precompile import find_reductions
+from oneleader.modelcheck.native.errors import NativeUnavailableError
 from oneleader.modelcheck.native.generation.emit import emit
-from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
 from oneleader.modelcheck.search.engines import Engine, EngineUnavailableError
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions, Sampling
 from oneleader.modelcheck.search.shortening import (
@@ -49,7 +48,7 @@ def prepare_walker(model: Model, choice: EngineOptions, run: RunContext) -> Walk
     reductions = find_reductions(model, choice.reductions, ANALYSIS_SECONDS, run)
     try:
         explorer = compile_walker(model, replace(reductions, symmetry=False), run)
-    except (CompilerNotFoundError, CompilationError, UnsupportedModelError) as problem:
+    except NativeUnavailableError as problem:
         raise EngineUnavailableError(f"--sample needs the native engine: {problem}") from problem
 
     @contextmanager
@@ -102,7 +101,7 @@ class _RandomWalkSearch:
 
         try:
             explorer = compile_tiered(emit(self._explorer.model, self._reductions), self._limits.run)
-        except (CompilerNotFoundError, CompilationError, UnsupportedModelError):
+        except NativeUnavailableError:
             return TracedOutcome(walked, None)
         max_states = WALK_SHORTENING_WORDS // explorer.emitted.layout.words
         limits = replace(self._limits, seconds=0.0, max_states=max_states, max_depth=max(length - 1, 0))

@@ -15,6 +15,7 @@ from oneleader.modelcheck.analysis.flooding import keep_only_safety
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.outcome import Outcome, Status
 from oneleader.modelcheck.base.run import STOP_ERRORS
+from oneleader.modelcheck.native.errors import NATIVE_ERRORS
 from oneleader.modelcheck.search.answers import add_liveness_answers, iter_property_results
 from oneleader.modelcheck.search.combine import build_verdict, ends_check
 from oneleader.modelcheck.search.exploration import search_safety, search_witnesses
@@ -23,7 +24,7 @@ from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.reuse import recall, remember
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
 from oneleader.modelcheck.search.walk_plan import WalkScope, WalkTarget, plan_walks
-from oneleader.modelcheck.search.walks import NATIVE_ERRORS, recall_or_walk
+from oneleader.modelcheck.search.walks import recall_or_walk
 from oneleader.modelcheck.source_check.pending import call_after_checks
 from oneleader.spec.protocol import Check
 

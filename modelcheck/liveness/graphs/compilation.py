@@ -32,7 +32,7 @@ def compile_with_goals(
 ) -> CompiledModel:
     """Compile a prepared model. If `spec` is the protocol before its preparation, their searches share a library.
 
-    Raises UnsupportedModelError, CompilerNotFoundError or CompilationError.
+    Raises NativeUnavailableError.
     """
 
     def compile_with(chosen: Reductions, context: RunContext) -> Explorer:

@@ -25,9 +25,8 @@ from oneleader.modelcheck.liveness.models.survivors import list_crash_groups
 from oneleader.modelcheck.liveness.reference.recovers import VisitCallback
 from oneleader.modelcheck.liveness.results import BaseResult
 from oneleader.modelcheck.native.bindings.engine import NumberOverflowError
-from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
+from oneleader.modelcheck.native.errors import NativeUnavailableError
 from oneleader.modelcheck.native.generation.emit_context import goals_of
-from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.analysis.time_assumptions import describe_timing
 from oneleader.spec.immutable import immutable
@@ -105,7 +104,7 @@ class LivenessTask(Generic[ResultT]):
             reductions = compute_liveness_reductions(prepared, self.reductions, limits)
             original = self.model.protocol if self.shares_library else None
             return compile_with_goals(prepared, goals_of(claim), reductions, original, limits.run, is_long=self.is_long)
-        except (CompilerNotFoundError, CompilationError, UnsupportedModelError):
+        except NativeUnavailableError:
             return None
 
 

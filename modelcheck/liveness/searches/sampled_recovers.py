@@ -37,9 +37,8 @@ from oneleader.modelcheck.liveness.models.survivors import count_max_down, list_
 from oneleader.modelcheck.liveness.models.unreachable_goals import UnreachabilityAnalysis
 from oneleader.modelcheck.liveness.results import Reason, RecoversResult
 from oneleader.modelcheck.liveness.searches.recovers import RecoveryProver, list_aids, try_proof
-from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
+from oneleader.modelcheck.native.errors import NativeUnavailableError
 from oneleader.modelcheck.native.generation.emit_context import goals_of
-from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
 from oneleader.modelcheck.semantics.model import Model, State
 from oneleader.spec.protocol import Property
 
@@ -72,7 +71,7 @@ def sample_recovers(
         check_survivors(model, claim, groups)
         with open_samples(prepared, goals_of(claim), phase, run, model.protocol) as samples:
             result = _RecoveryTest(model, claim, samples).decide(blank, finds_needs=finds_needs)
-    except (CompilerNotFoundError, CompilationError, UnsupportedModelError):
+    except NativeUnavailableError:
         return None
     except SearchStoppedError as stop:
         return replace(blank, stopped=stop.status)

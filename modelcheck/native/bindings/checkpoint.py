@@ -42,7 +42,7 @@ def add_checkpointing(emitted: ModelSource) -> ModelSource:
 
 
 def compile_with_checkpoints(emitted: ModelSource, run: RunContext = DEFAULT_RUN) -> Explorer:
-    """Compile an explorer that supports checkpoints. Raises CompilerNotFoundError or CompilationError."""
+    """Compile an explorer that supports checkpoints. Raises BuildError."""
     explorer = compile_model(add_checkpointing(emitted), run=run)
     declare_functions(explorer.core, "checkpoint.c")
     return explorer

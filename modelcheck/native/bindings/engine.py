@@ -17,6 +17,7 @@ from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.signals import intercept_interrupts
 from oneleader.modelcheck.native.compilation.build import OPTIMISED, build, load
 from oneleader.modelcheck.native.compilation.tiers import Optimizer, load_tiered
+from oneleader.modelcheck.native.errors import NativeError
 from oneleader.modelcheck.native.generation.emit import ModelSource, emit
 from oneleader.modelcheck.native.source import declare_functions
 from oneleader.modelcheck.native.states.packing import pack, unpack
@@ -107,7 +108,7 @@ def build_explorer(model: Model, reductions: Reductions | None = None, run: RunC
 
 
 def compile_model(emitted: ModelSource, level: str = OPTIMISED, run: RunContext = DEFAULT_RUN) -> Explorer:
-    """Compile a model as one translation unit at a fixed level. Raises CompilerNotFoundError or CompilationError."""
+    """Compile a model as one translation unit at a fixed level. Raises BuildError."""
     library = load(build(emitted.text, level, run))
     return _bind(emitted, library, Optimizer(library))
 
@@ -117,7 +118,7 @@ def compile_tiered(
 ) -> Explorer:
     """Compile a model quickly, and optimize it during long searches.
 
-    Raises CompilerNotFoundError or CompilationError.
+    Raises BuildError.
     """
     return _bind(emitted, *load_tiered(emitted.program, run, expect_long_search=expect_long_search))
 
@@ -128,7 +129,7 @@ def _bind(emitted: ModelSource, library: ctypes.CDLL, optimizer: Optimizer) -> E
     return Explorer(emitted, library, optimizer)
 
 
-class NumberOverflowError(Exception):
+class NumberOverflowError(NativeError):
     """A number in the search overflowed 64 bits."""
 
 

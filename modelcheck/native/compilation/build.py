@@ -26,6 +26,7 @@ from oneleader.modelcheck.native.compilation.compiler_process import (
     run_compiler,
     scratch_directory,
 )
+from oneleader.modelcheck.native.errors import BuildError
 from oneleader.spec.cache import writable_cache
 from oneleader.spec.immutable import immutable
 
@@ -53,11 +54,11 @@ def clamp_level(level: str) -> str:
     return min(level, MAX_LEVEL)
 
 
-class CompilerNotFoundError(Exception):
+class CompilerNotFoundError(BuildError):
     """No C compiler was found."""
 
 
-class CompilationError(Exception):
+class CompilationError(BuildError):
     """The C compiler did not produce a loadable library. The message gives the reason in one line."""
 
     @property
@@ -164,7 +165,7 @@ class Build:
     def __init__(self, target: Target, run: RunContext = DEFAULT_RUN) -> None:
         self._steps = _try_compilers(target, run)
         self._process: Process | None = None
-        self._result: Path | CompilerNotFoundError | CompilationError | None = None
+        self._result: Path | BuildError | None = None
 
     def __enter__(self) -> Self:
         return self
@@ -179,12 +180,12 @@ class Build:
                 self._process = next(self._steps)
             except StopIteration as stop:
                 self._result = stop.value or CompilationError("the compilation was interrupted")
-            except (CompilerNotFoundError, CompilationError) as error:
+            except BuildError as error:
                 self._result = error
         return self._result is not None
 
     def wait(self, run: RunContext = DEFAULT_RUN) -> Path:
-        """Return the path of the library. Raises CompilerNotFoundError or CompilationError."""
+        """Return the path of the library. Raises BuildError."""
         while not self.poll():
             assert self._process is not None
             _wait_for(self._process, run)
@@ -201,12 +202,12 @@ def _wait_for(process: Process, run: RunContext) -> None:
 
 
 def build(text: str, level: str = OPTIMISED, run: RunContext = DEFAULT_RUN) -> Path:
-    """Return the shared library of one translation unit. Raises CompilerNotFoundError or CompilationError."""
+    """Return the shared library of one translation unit. Raises BuildError."""
     return build_target(Target(text, clamp_level(min(level, run.max_optimization))), run)
 
 
 def build_target(target: Target, run: RunContext = DEFAULT_RUN) -> Path:
-    """Return the shared library of a target. Raises CompilerNotFoundError or CompilationError."""
+    """Return the shared library of a target. Raises BuildError."""
     with Build(target, run) as compilation:
         return compilation.wait(run)
 

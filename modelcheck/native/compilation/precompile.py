@@ -56,7 +56,7 @@ def is_started(target: Target, run: RunContext) -> bool:
 def finish_build(target: Target, run: RunContext) -> Path:
     """Return the library of a target, whether or not its build was started.
 
-    Raises CompilerNotFoundError or CompilationError.
+    Raises BuildError.
     """
     started = None if run.lookahead is None else run.lookahead.builds.pop(target, None)
     with started or Build(target, run) as build:

@@ -19,14 +19,13 @@ from oneleader.modelcheck.native.compilation.build import (
     QUICKLY_COMPILED,
     UNOPTIMISED,
     Build,
-    CompilationError,
-    CompilerNotFoundError,
     Target,
     clamp_level,
     find_built,
     load,
 )
 from oneleader.modelcheck.native.compilation.program import Program
+from oneleader.modelcheck.native.errors import BuildError
 from oneleader.spec.immutable import immutable
 
 OPTIMIZE_AFTER_CPU_SECONDS = {UNOPTIMISED: 0.0, QUICKLY_COMPILED: 0.25, OPTIMISED: 5.0}
@@ -90,7 +89,7 @@ def precompile_specialized(program: Program, run: RunContext) -> None:
 def load_tiered(
     program: Program, run: RunContext, *, expect_long_search: bool = False
 ) -> tuple[ctypes.CDLL, Optimizer]:
-    """Load the tier with which a search should start. Raises CompilerNotFoundError or CompilationError."""
+    """Load the tier with which a search should start. Raises BuildError."""
     tiers = plan_tiers(program, run.max_optimization)
     index = _first_tier(tiers, run, expect_long_search=expect_long_search)
     first = tiers[index]
@@ -155,7 +154,7 @@ class Optimizer:
         tier = self._tiers.pop(0)
         try:
             faster = load(build.wait(), tier.start)
-        except (CompilerNotFoundError, CompilationError):
+        except BuildError:
             return  # the current build gives the same result
         faster.model_code_init.restype = ctypes.c_void_p
         self._library.model_code_offer(ctypes.c_void_p(faster.model_code_init()))

@@ -14,6 +14,7 @@ from itertools import product
 from math import prod
 from typing import assert_never
 
+from oneleader.modelcheck.native.errors import NativeUnavailableError
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.analysis.large_numbers import find_large_number
 from oneleader.spec.environment import may_be_down, may_be_split
@@ -44,7 +45,7 @@ MAX_CELLS = 1 << 14
 """The maximum number of bits in one block of a row."""
 
 
-class UnsupportedModelError(Exception):
+class UnsupportedModelError(NativeUnavailableError):
     """The packed representation cannot hold this model, so only the Python engine can explore it."""
 
 

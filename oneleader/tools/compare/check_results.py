@@ -10,9 +10,9 @@ from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
 from oneleader.modelcheck.liveness.models.needs import Need
-from oneleader.modelcheck.native.compilation.build import UNOPTIMISED, CompilerNotFoundError
+from oneleader.modelcheck.native.compilation.build import UNOPTIMISED
 from oneleader.modelcheck.native.compilation.precompile import can_start_build
-from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
+from oneleader.modelcheck.native.errors import NativeUnavailableError
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.lookahead import precompile_size
 from oneleader.modelcheck.search.models import build_models
@@ -74,7 +74,7 @@ def build_size_models(protocol: Protocol, row: Row, sizes: tuple[int, ...], opti
 def precompile_check(protocol: Protocol, row: Row, sizes: tuple[int, ...], run: RunContext) -> None:
     """Start compiling for `check_size`, which reports any problem. Most searches are too short to repay optimizing."""
     options = Options()
-    with suppress(SpecError, CompilerNotFoundError, UnsupportedModelError):
+    with suppress(SpecError, NativeUnavailableError):
         if can_start_build(run):
             precompile_size(
                 build_size_models(protocol, row, sizes, options)[0], options.choice, run.limit_optimization(UNOPTIMISED)

@@ -8,8 +8,7 @@ from statistics import fmean
 
 from oneleader.modelcheck.analysis.reductions import DEAD_MESSAGES, SYMMETRY, compute_reductions
 from oneleader.modelcheck.native.bindings.engine import build_explorer
-from oneleader.modelcheck.native.compilation.build import CompilationError, CompilerNotFoundError
-from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
+from oneleader.modelcheck.native.errors import NativeUnavailableError
 from oneleader.modelcheck.render.state_graph import TooManyStatesError, build_state_graph
 from oneleader.modelcheck.semantics.model import Model, State
 from oneleader.modelcheck.semantics.properties import is_hit_in_state, iter_leaders, list_checked_properties
@@ -97,7 +96,7 @@ def _enumerate_states(model: Model, *, named: bool) -> Survey:
     if not named:
         try:
             return _enumerate_natively(model)
-        except (CompilerNotFoundError, CompilationError, UnsupportedModelError):
+        except NativeUnavailableError:
             pass
     graph = build_state_graph(model, MAX_REFERENCE_STATES)
     nodes = [graph.nodes[number] for number in graph]

@@ -24,6 +24,7 @@ from oneleader.modelcheck.native.compilation.build import (
     load,
 )
 from oneleader.modelcheck.native.compilation.precompile import finish_build, start_build
+from oneleader.modelcheck.native.errors import BuildError
 from oneleader.runtime.configuration.lease_terms import MAX_PROMISE_SECONDS, LeaseTerms
 from oneleader.runtime.execution.fast_failover import PREVOTE_STAGGER_FRACTION, STAGGER_FRACTION
 from oneleader.runtime.lease.confirmation import MAX_SENT_MESSAGES
@@ -71,7 +72,7 @@ def build_simulator(run: RunContext) -> Path | None:
     """Return the library of `cluster.c`, or None if it cannot be compiled."""
     try:
         return finish_build(_make_target(), run)
-    except (CompilerNotFoundError, CompilationError):
+    except BuildError:
         return None
 
 
