@@ -27,6 +27,10 @@ class Status(Enum):
     DISK = 7
     LOST = 8
 
+    @property
+    def is_interrupted(self) -> bool:
+        return self is Status.CANCELLED
+
     @staticmethod
     def from_error(error: BaseException) -> Status:
         """Return the status of a search that one of the `STOP_ERRORS` has ended."""
@@ -37,6 +41,26 @@ class Status(Enum):
         """Return the status of a native call, which does not know whether a deadline or the user has cancelled it."""
         is_timeout = Status(code) is Status.CANCELLED and run.is_expired and not run.is_cancelled
         return Status.TIME if is_timeout else Status(code)
+
+
+class Interruptible(Protocol):
+    """A result that may be partial, because Ctrl-C or a cancellation has ended its search."""
+
+    @property
+    def is_interrupted(self) -> bool: ...
+
+
+def raise_if_interrupted(*results: Interruptible | None) -> None:
+    """Raise the KeyboardInterrupt that a search has caught, for callers that cannot use a partial result."""
+    if any(result is not None and result.is_interrupted for result in results):
+        raise KeyboardInterrupt
+
+
+def raise_if_stopped(status: Status) -> None:
+    """Raise the one of the `STOP_ERRORS` that a status stands for, if any."""
+    raise_if_interrupted(status)
+    if status is Status.TIME:
+        raise OutOfTimeError
 
 
 @immutable

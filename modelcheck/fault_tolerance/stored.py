@@ -11,7 +11,7 @@ from functools import partial
 from operator import le
 
 from oneleader.modelcheck.base.earlier_runs import Store
-from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.base.outcome import Status, raise_if_interrupted
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.checkpoint.serialization import digest
 from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
@@ -51,8 +51,7 @@ class StoredTolerance:
 
         def catch_up() -> tuple[ScenarioResult, bool]:
             while len(history.pending) > 1:
-                if self._engine(protocol, sizes, history.pending.pop(0)).is_interrupted:
-                    raise KeyboardInterrupt
+                raise_if_interrupted(self._engine(protocol, sizes, history.pending.pop(0)))
             return self._engine(protocol, sizes, history.pending.pop()), self._search.is_too_large(sizes)
 
         def is_final(found: tuple[ScenarioResult, bool]) -> bool:
@@ -71,8 +70,7 @@ class StoredTolerance:
             return True
         key, attempt = ("first scenario", search.identify(sizes)), partial(search.try_first_scenario, sizes)
         status = recall_or_compute(key, attempt, (Status.EXHAUSTED, Status.DEPTH).__contains__, self._run, SCENARIOS)
-        if status is Status.CANCELLED:
-            raise KeyboardInterrupt
+        raise_if_interrupted(status)
         if status is Status.DEPTH:
             search.rule_out(sizes)
         return status in (Status.DEPTH, Status.MEMORY)

@@ -13,7 +13,7 @@ from functools import partial
 
 from oneleader.modelcheck.analysis.reductions import DEAD_MESSAGES
 from oneleader.modelcheck.base.executor import call_worker, process_pool
-from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.base.outcome import Status, raise_if_interrupted
 from oneleader.modelcheck.base.ray_executor import submit_to_cluster
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext, wait_briefly
 from oneleader.modelcheck.checkpoint.result_cache import CacheEntry, ResultCache
@@ -208,7 +208,7 @@ class SurveyRun:
         """Check the original spec. Return None if time runs out, and raise KeyboardInterrupt on Ctrl-C."""
         run = self._limit_run()
         verdict = run_check(self.protocol, check, options.with_run(run))
-        verdict.raise_if_interrupted()
+        raise_if_interrupted(verdict)
         return None if run.is_expired and verdict.answer is Answer.UNKNOWN else verdict
 
     def _test_mutants(

@@ -10,6 +10,7 @@ from contextlib import suppress
 from dataclasses import replace
 
 from oneleader.modelcheck.base.budgets import BLOCKING_BOUNDS_SECONDS
+from oneleader.modelcheck.base.outcome import raise_if_interrupted
 from oneleader.modelcheck.base.run import STOP_ERRORS
 from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE
 from oneleader.modelcheck.native.compilation.build import QUICKLY_COMPILED
@@ -64,7 +65,7 @@ def _probe_row(
                 continue  # The raised bound is invalid, or too large for the engine.
             newly_covered = uncovered - blocking_bounds.keys() - _find_uncovered(protocol, probe_verdict)
             blocking_bounds |= dict.fromkeys(newly_covered, ", ".join((*raised, bound)))
-            probe_verdict.raise_if_interrupted()
+            raise_if_interrupted(probe_verdict)
             options.run.check()
             if newly_covered:
                 # Keep this bound raised, so that items that depend on two bounds are found too.

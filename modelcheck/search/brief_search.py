@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from oneleader.modelcheck.base.outcome import raise_if_interrupted
 from oneleader.modelcheck.base.run import OutOfTimeError
 from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE
 from oneleader.modelcheck.native.compilation.build import QUICKLY_COMPILED
@@ -31,6 +32,5 @@ def search_briefly(model: Model, options: Options) -> Exploration | None:
             result = search_safety(model, options.with_run(unchecked), lambda _: None)
     except (OutOfTimeError, EngineUnavailableError):
         return None
-    if result.is_interrupted:
-        raise KeyboardInterrupt
+    raise_if_interrupted(result)
     return result

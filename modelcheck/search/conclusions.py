@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.base.outcome import Status, raise_if_interrupted
 from oneleader.modelcheck.base.scheduler import time_stage
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
 from oneleader.modelcheck.liveness.check import list_timely_properties
@@ -47,7 +47,7 @@ class Conclusions:
                 return
             verdict = self._confirm(self._add_coverage(self._build(group), options), options)
             self._publish(verdict)
-            verdict.raise_if_interrupted()
+            raise_if_interrupted(verdict)
 
     def finish(self, status: Status | None, options: Options) -> None:
         """Add the remaining verdicts up to the first violation. `status` says what has stopped the plan."""

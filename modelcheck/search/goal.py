@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from itertools import chain, count, groupby
 
-from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.base.outcome import Status, raise_if_interrupted
 from oneleader.modelcheck.base.run import OutOfTimeError
 from oneleader.modelcheck.search.answers import decide_exploration, describe_stop
 from oneleader.modelcheck.search.engines import prepare_engine
@@ -182,8 +182,7 @@ def _search(
             outcome = search.run(watch_search(options.run))
             outcome = replace(outcome, hits=tuple(hit for hit in outcome.hits if hit.checked.name == goal.name))
             outcome, trace = recover_trace(outcome, search.trace)
-    if outcome.status is Status.CANCELLED:
-        raise KeyboardInterrupt
+    raise_if_interrupted(outcome.status)
     if outcome.violations:
         if trace is None:
             return GoalSearch(model, limit="such a state exists, but its run could not be reconstructed")

@@ -16,6 +16,7 @@ from itertools import cycle, islice
 
 from oneleader.modelcheck.analysis.premises import Premise, deny_premises
 from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.base.outcome import raise_if_interrupted
 from oneleader.modelcheck.base.run import OutOfTimeError
 from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE
 from oneleader.modelcheck.search.engines import EngineUnavailableError
@@ -121,8 +122,7 @@ def _is_violated(model: Model, denial: Property, options: Options) -> bool | Non
         with suppress(OutOfTimeError, EngineUnavailableError), defer_checks(options.run) as run:
             run.check()
             result = search_safety(probe, exact.with_run(run), lambda _: None)
-            if result.is_interrupted:
-                raise KeyboardInterrupt
+            raise_if_interrupted(result)
             if result.answer is not Answer.UNKNOWN:
                 return result.answer is Answer.VIOLATED
         return None

@@ -13,7 +13,7 @@ from functools import partial
 
 from oneleader.modelcheck.analysis.flooding import keep_only_safety
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Outcome, Status
+from oneleader.modelcheck.base.outcome import Outcome, Status, raise_if_interrupted
 from oneleader.modelcheck.base.run import STOP_ERRORS
 from oneleader.modelcheck.native.errors import NATIVE_ERRORS
 from oneleader.modelcheck.search.answers import add_liveness_answers, iter_property_results
@@ -90,8 +90,7 @@ def _walk(target: WalkTarget, known: Exploration, options: Options) -> Explorati
 def _search_briefly(known: Exploration, options: Options) -> Exploration:
     brief = search_witnesses(known.model, options, lambda _: None)
     assert brief.outcome is not None
-    if brief.is_interrupted:
-        raise KeyboardInterrupt
+    raise_if_interrupted(brief)
     return brief if brief.answer is Answer.VIOLATED else _add_runs(known, brief.outcome)
 
 

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from oneleader.modelcheck.base.budgets import CLAUSE_SEARCH_SECONDS, UPGRADE_PROOF_SECONDS
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.base.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.prove import ProofOptions, prove_or_refute
 from oneleader.modelcheck.proof.purpose import ONLY_SAFETY
@@ -108,8 +108,7 @@ def _find_refuted_clause(cluster: MixedCluster, clauses: dict[str, str], run: Ru
     whole = _add_clauses(cluster, clauses)
     options = Options(Limits(run=run), only=frozenset(clauses))
     for exploration in run_check(whole, cluster.check, options, model_seconds=CLAUSE_SEARCH_SECONDS).explorations:
-        if exploration.is_interrupted:
-            raise KeyboardInterrupt
+        raise_if_interrupted(exploration)
         if exploration.trace is not None and exploration.trace.violation is not None:
             return exploration.trace.violation.property
     return None

@@ -18,7 +18,7 @@ from functools import cache
 from itertools import chain, islice, product
 from math import ceil
 
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.base.outcome import Limits, Status, raise_if_interrupted
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch, Words
 from oneleader.modelcheck.native.source import declare_functions
@@ -44,8 +44,7 @@ def list_states_without_messages(explorer: Explorer, limits: Limits) -> array[in
     max_states = ceil(limits.max_graph_states / COST_OF_STORED_STATE) or MAX_STORED_STATES
     with NativeSearch(explorer, replace(limits, max_states=max_states)) as search:
         status = search.run().status
-        if status is Status.CANCELLED:
-            raise KeyboardInterrupt
+        raise_if_interrupted(status)
         if status is not Status.EXHAUSTED:
             return None
         stored = search.states()

@@ -10,7 +10,7 @@ from dataclasses import field, fields, replace
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.cpu_budget import CpuBudget
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.base.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof.search.attempts import ProofOptions, make_unattempted_proof
@@ -380,7 +380,7 @@ def explore_checks(
                 on_verdict(verdict)
         except (EngineUnavailableError, SpecError):
             return None
-        verdict.raise_if_interrupted()
+        raise_if_interrupted(verdict)
         for exploration in verdict.explorations:
             if exploration.answer is Answer.VIOLATED:
                 violated = tuple(item.name for item in exploration.properties if item.result is Result.VIOLATED)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.base.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.explain.counterexamples import DERIVED_CHECK_SIZE, derive_check
 from oneleader.modelcheck.proof.trusted.scope import expand_size
@@ -35,6 +35,6 @@ def refute_by_walks(
     options = Options(Limits(threads=run.jobs, run=run), network=network or protocol.network, faults=faults)
     checks = protocol.checks or (derive_check(protocol, DERIVED_CHECK_SIZE),)
     found = find_walk_violation(protocol, checks, WalkScope(clusters), options)
-    if found is not None and found.outcome.status is Status.CANCELLED and not ends_command:
-        raise KeyboardInterrupt
+    if found is not None and not ends_command:
+        raise_if_interrupted(found.outcome.status)
     return None if found is None else found.trace

@@ -12,7 +12,7 @@ from click.exceptions import Exit
 from oneleader.cli.output.console import fail, print_prose
 from oneleader.modelcheck.base.budgets import GENERATION_CHECK_SECONDS
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.base.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.base.run import RunContext, make_plain_run
 from oneleader.modelcheck.proof.established import list_safety_proofs, load_records
 from oneleader.modelcheck.proof.explain.saved_violations import load_violation
@@ -138,8 +138,7 @@ def _walk(
     passed = list(tested)
     for scope in (WalkScope(), *(WalkScope((sizes,)) for sizes in clusters)):
         if found := find_walk_violation(protocol, protocol.checks, scope, options, passed, on_failure, passed.append):
-            if found.outcome.status is Status.CANCELLED:
-                raise KeyboardInterrupt
+            raise_if_interrupted(found.outcome.status)
             yield found, "check --strict" if scope.sizes is None else f"check --within '{found.within}'"
 
 
@@ -180,6 +179,5 @@ def _search(
         if must_run:
             fail(f"--refuse-unsafe: a check cannot run ({error}); run `oneleader check {spec}`")
         return [], []
-    if runner.is_interrupted:
-        raise KeyboardInterrupt
+    raise_if_interrupted(runner)
     return verdicts, runner.agenda.walks.tested

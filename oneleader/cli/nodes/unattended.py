@@ -13,7 +13,7 @@ from pathlib import Path
 from oneleader.api.checking import recall_explorations
 from oneleader.modelcheck.base.budgets import NEEDS_PROOF_SECONDS, NEEDS_SEARCH_SECONDS
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.base.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.base.run import OutOfTimeError, make_plain_run
 from oneleader.modelcheck.liveness.models.needs import Need, merge_needs
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
@@ -86,8 +86,7 @@ def _find_needs(
         explorations = run_check(unattended, check, options, reuse=is_reuse_enabled()).explorations
     except (SpecError, EngineUnavailableError):
         return None
-    if any(exploration.is_interrupted for exploration in explorations):
-        raise KeyboardInterrupt  # The search caught the original interrupt.
+    raise_if_interrupted(*explorations)
     if any(exploration.answer is not Answer.HOLDS for exploration in explorations):
         return None
     return _merge_needs_of(claims, explorations)

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import field, replace
 
-from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.base.outcome import Status, raise_if_interrupted
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
 from oneleader.modelcheck.liveness.models.needs import Need
@@ -124,8 +124,7 @@ def _check_models(protocol: Protocol, row: Row, sizes: tuple[int, ...], options:
             break
     worst = max(explorations, key=lambda exploration: (exploration.is_interrupted, SEVERITY.index(exploration.answer)))
     outcome = worst.outcome
-    if worst.is_interrupted:
-        raise KeyboardInterrupt  # an interrupted engine returns a partial result, which is useless here
+    raise_if_interrupted(worst)
     is_safe = len(explorations) == len(models) and all(item.is_safe for item in explorations)
     if is_safe:
         request_constants_check(models, options.run, merges_orders=True)

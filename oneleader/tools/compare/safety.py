@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.analysis.reductions import steps_commute
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
-from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.base.outcome import Status, raise_if_interrupted
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
 from oneleader.modelcheck.proof.explain.saved_violations import drop_liveness
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
@@ -103,8 +103,7 @@ def search_briefly(protocol: Protocol, row: Row, sizes: tuple[int, ...], options
     searches = []
     for model in models:
         searches.append(last := explore(model, options, asks_liveness=False))
-        if last.is_interrupted:
-            raise KeyboardInterrupt
+        raise_if_interrupted(last)
         if last.answer is Answer.VIOLATED:
             return _report_violation(replace(UNCHECKED, engine=last.engine), last)
     summary = replace(UNCHECKED, engine=searches[0].engine)
@@ -172,8 +171,7 @@ def _search(protocol: Protocol, row: Row, options: Options, *, must_finish: bool
     searches = []
     for model in models:
         searches.append(explore(model, options, reuse=is_reuse_enabled()))
-        if searches[-1].is_interrupted:
-            raise KeyboardInterrupt
+        raise_if_interrupted(searches[-1])
         if searches[-1].answer is Answer.VIOLATED or (must_finish and searches[-1].answer is Answer.UNKNOWN):
             break
     else:

@@ -7,6 +7,7 @@ from contextlib import AbstractContextManager, suppress
 from dataclasses import replace
 from functools import partial
 
+from oneleader.modelcheck.base.outcome import raise_if_interrupted
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.fault_tolerance.engines import Engines, open_engines
 from oneleader.modelcheck.fault_tolerance.scenarios import Scenario, describe_scenario
@@ -154,8 +155,7 @@ def _evaluate(record: Record, cells: Cells, engines: Engines, run: RunContext) -
 
     def evaluate() -> ToleranceEvidence:
         tolerance = evaluate_tolerance(settings.protocol, cells.sizes, engines.survives, report, is_brief=is_brief)
-        if any(case.is_interrupted for case in tolerance.unknown):
-            raise KeyboardInterrupt
+        raise_if_interrupted(*tolerance.unknown)
         return ToleranceEvidence(tolerance, proofs, is_sampled, engines.is_too_large)
 
     def is_final(found: ToleranceEvidence) -> bool:

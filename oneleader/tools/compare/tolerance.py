@@ -7,6 +7,7 @@ from dataclasses import replace
 from itertools import product
 from typing import Literal
 
+from oneleader.modelcheck.base.outcome import raise_if_interrupted
 from oneleader.modelcheck.fault_tolerance.listing import check_all_listed, check_crash_count
 from oneleader.modelcheck.fault_tolerance.scenarios import (
     SURVIVED,
@@ -161,8 +162,7 @@ def count_crashes(protocol: Protocol, sizes: tuple[int, ...], survives: Survives
         if any(len(result.scenario.down) < len(scenario.down) and result.answer not in SURVIVED for result in results):
             break
         results.append(survives(protocol, sizes, scenario))
-        if results[-1].is_interrupted:
-            raise KeyboardInterrupt
+        raise_if_interrupted(results[-1])
     tolerance = Tolerance(tuple(results), ())
     check_crash_count(protocol, sizes, results, tolerance.largest)
     return tolerance

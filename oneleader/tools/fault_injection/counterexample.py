@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.base.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.model import StepKind
@@ -51,8 +51,7 @@ def find_split_brain_order(lease: float, between: float, latest: float) -> tuple
         timing=parse_timing(", ".join(words), protocol, "try"),
     )
     (exploration, *_) = run_check(protocol, check_from(BOUNDS, protocol, "try"), options).explorations
-    if exploration.is_interrupted:
-        raise KeyboardInterrupt  # the search catches the interrupt itself
+    raise_if_interrupted(exploration)
     if exploration.trace is not None:
         return extract_turns(exploration.trace)
     return () if exploration.answer is Answer.HOLDS else None

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
 
+from oneleader.modelcheck.base.outcome import raise_if_interrupted
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.liveness.results import BoundedResponseResult
 from oneleader.modelcheck.search.checks import Options, run_check
@@ -92,8 +93,7 @@ def run_query(
         reason = error.diagnostics[0].message
         raise SettingsError(f"cannot check these durations ({reason}); use shorter or rounder values") from None
     exploration = verdict.explorations[0]
-    if exploration.is_interrupted:
-        raise KeyboardInterrupt
+    raise_if_interrupted(exploration)
     for result in exploration.liveness:
         if (
             isinstance(result, BoundedResponseResult)

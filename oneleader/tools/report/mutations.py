@@ -7,7 +7,7 @@ from dataclasses import replace
 from itertools import islice
 from typing import NamedTuple, assert_never
 
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.base.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.mutations.classify import (
     COVERAGE,
@@ -108,7 +108,7 @@ def _find_counterexample(protocol: Protocol, result: MutantResult, name: str, op
     """Return a trace of the mutant that violates the property `name` in the spec's first check, if any."""
     options = replace(options, only=frozenset({name}))
     verdict = run_check(result.mutation.protocol, protocol.checks[0], options)
-    verdict.raise_if_interrupted()
+    raise_if_interrupted(verdict)
     return next((exploration.trace for exploration in verdict.explorations if exploration.trace is not None), None)
 
 
