@@ -7,6 +7,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from oneleader.modelcheck.base.budgets import SMALL_SIZE
 from oneleader.modelcheck.base.jobs import has_free_core
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import STOP_ERRORS
@@ -28,9 +29,6 @@ from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.source_check.pending import wait_for_checks
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Property, PropertyKind
-
-SMALL_SIZE = 3
-"""Up to this many processes of each type, searching a state graph is usually quick."""
 
 
 @immutable

@@ -7,6 +7,7 @@ from contextlib import suppress
 from functools import partial
 
 from oneleader.modelcheck.analysis.reductions import SYMMETRY, compute_reductions
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.outcome import Outcome
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.check import liveness_properties
@@ -20,10 +21,6 @@ from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import PropertyKind
 
-LARGE_SEARCH_STATES = 20_000
-"""With this many states, proving a `recovers` is quicker than searching its graph."""
-LONG_LIVENESS_STEPS, LONG_SAFETY_STEPS = 200_000, 2_000_000
-"""If a model's safety search has this many steps, a specialized build pays off for a `leads_to` or for that search."""
 GROWTH_PER_PROCESS = 10
 """A rough estimate of the factor by which one more process lengthens a search."""
 MAX_MODELS_AHEAD = 3
@@ -50,12 +47,12 @@ def _plan_builds(
         if other.for_proofs:
             continue
         steps = outcome.steps * GROWTH_PER_PROCESS ** _estimate_added_processes(model, other)
-        if other is not model and steps >= LONG_SAFETY_STEPS:
+        if other is not model and steps >= budgets.LONG_SAFETY_STEPS:
             yield partial(precompile_search, other, choice)
         elif other.sizes != model.sizes:
             yield partial(precompile_size, other, choice)
         for claim in liveness_properties(other):
-            if claim.kind is PropertyKind.LEADS_TO and steps >= LONG_LIVENESS_STEPS:
+            if claim.kind is PropertyKind.LEADS_TO and steps >= budgets.LONG_LIVENESS_STEPS:
                 yield partial(precompile_leads_to, other, claim, choice.reductions)
 
 

@@ -9,10 +9,15 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from oneleader.modelcheck.analysis.reductions import ALL
-from oneleader.modelcheck.base.budgets import SHORTENING_WORDS
+from oneleader.modelcheck.base.budgets import (
+    CHECK_THRESHOLD_STATES,
+    POR_THRESHOLD_STATES,
+    RECOVERY_BUDGET_STATES,
+    SHORTENING_WORDS,
+    SMALL_SIZE,
+)
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.liveness.check import SMALL_SIZE
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.fairness import Fairness
@@ -21,13 +26,6 @@ from oneleader.spec.protocol import Fault, Network, Property, Timing
 
 if TYPE_CHECKING:
     from oneleader.modelcheck.sharded.search import Distribution
-
-POR_THRESHOLD_STATES = 500_000
-"""The number of states after which to switch to a reduced search, in searches that often end in a violation."""
-CHECK_THRESHOLD_STATES = 20_000
-"""The same for `check`. An unoptimized build searches them in less time than it takes to compile another."""
-RECOVERY_BUDGET_STATES = 500_000
-"""The size of a state graph beyond which a `recovers` is by default only tested. Building it takes a few seconds."""
 
 
 class EngineKind(Enum):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from oneleader.modelcheck.liveness.check import SMALL_SIZE
+from oneleader.modelcheck.base.budgets import SMALL_SIZE
 from oneleader.modelcheck.search import no_compiler
 from oneleader.modelcheck.search.models import build_models, split_proof_invariants
 from oneleader.modelcheck.search.options import EngineKind, Options

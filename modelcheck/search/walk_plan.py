@@ -12,7 +12,8 @@ from dataclasses import replace
 from itertools import groupby, islice
 
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.liveness.check import SMALL_SIZE, list_timely_properties
+from oneleader.modelcheck.base.budgets import SMALL_SIZE
+from oneleader.modelcheck.liveness.check import list_timely_properties
 from oneleader.modelcheck.search.models import DEFAULT_CHANNEL, configure
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.questions import plan_models

@@ -10,6 +10,7 @@ from typing import Any
 from oneleader.api.checking import CheckPlan, CheckResult, plan_checks
 from oneleader.api.errors import InputError, make_run, public, require_positive
 from oneleader.api.results import CHART_COLUMNS, Progress, Result, Run, ignore
+from oneleader.modelcheck.base.budgets import CHECK_THRESHOLD_STATES
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
 from oneleader.modelcheck.native.compilation.precompile import allow_precompilation
@@ -18,7 +19,7 @@ from oneleader.modelcheck.search import verdict
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.goal import Goal, GoalSearch, parse_goal, search_goal, search_models
 from oneleader.modelcheck.search.models import build_models
-from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, EngineOptions, Options
+from oneleader.modelcheck.search.options import EngineOptions, Options
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.source_check.pending import check_source_beside
 from oneleader.modelcheck.traces.trace import Trace

@@ -9,8 +9,8 @@ import pytest
 from hypothesis import assume, event, given
 from hypothesis import strategies as st
 
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import DEFAULT_RUN
-from oneleader.modelcheck.liveness.graphs import samples
 from oneleader.modelcheck.liveness.graphs.samples import Reach, open_samples
 from oneleader.modelcheck.liveness.models.needs import NO_AIDS
 from oneleader.modelcheck.liveness.models.phases import Phase
@@ -39,7 +39,7 @@ def test_each_sample_gets_the_answer_of_the_reference(explored: Explored, data: 
     classes = reference.classify_recovery(prepared, claim, phase, groups)
     expected = {Reach.GOAL: classes.recoverable, Reach.DEAD_END: classes.dead_ends, Reach.OPEN: classes.undecided}
     with (
-        patch.object(samples, "SAMPLE_COUNT", 20),
+        patch.object(budgets, "SAMPLE_COUNT", 20),
         open_samples(prepared, goals_of(claim), phase, DEFAULT_RUN) as drawn_states,
     ):
         for number, gone in product(drawn_states.numbers, groups):

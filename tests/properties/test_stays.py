@@ -10,6 +10,7 @@ from hypothesis import HealthCheck, assume, event, given, settings
 from hypothesis import Phase as Stage
 from hypothesis import strategies as st
 
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.graphs.packed_graph import SearchStoppedError
@@ -76,7 +77,10 @@ def test_native_stays_check_matches_reference(found: Explored) -> None:
         except (SearchStoppedError, SpecError):
             event("too much")
             assume(False)
-        with patch.object(stays, "BOUND_INCREMENTS", BOUND_INCREMENTS[:1] * 2), patch.object(stays, "RETRY_STATES", 1):
+        with (
+            patch.object(stays, "BOUND_INCREMENTS", BOUND_INCREMENTS[:1] * 2),
+            patch.object(budgets, "STAYS_RETRY_STATES", 1),
+        ):
             native = stays.check_stays(found.model, asked, Limits())
         assert native.engine == "native"
         event(str(native.reason))

@@ -110,7 +110,7 @@ def test_upgrade_json_keeps_its_keys_when_a_proof_replaces_the_search(monkeypatc
     command = "upgrade raft.elect production.elect --json --within '2 nodes, term <= 1'"
     before = json.loads((DEBF372C / "answers.json").read_text(encoding="utf-8"))[command]
     monkeypatch.chdir(DEBF372C)
-    monkeypatch.setattr("oneleader.modelcheck.search.lookahead.LARGE_SEARCH_STATES", 0)
+    monkeypatch.setattr("oneleader.modelcheck.base.budgets.LARGE_SEARCH_STATES", 0)
     status, text = answer(command)
     result = json.loads(text)
     assert [future["engine"] for future in result["out"]["verdict"]["explorations"][0]["future"]] == ["proof"]

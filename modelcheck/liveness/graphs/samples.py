@@ -19,6 +19,7 @@ from enum import Enum
 from functools import cache, partial
 
 from oneleader.modelcheck.analysis.reductions import SYMMETRY, compute_reductions
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import POLL_INTERVAL_SECONDS, RunContext
 from oneleader.modelcheck.liveness.graphs.compilation import compile_with_goals
@@ -41,13 +42,6 @@ from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.protocol import Protocol
 
-SAMPLE_COUNT = 5_000
-QUICK_RUNS, THOROUGH_RUNS = 6, 48
-"""The numbers of random runs that look for a goal at first, and before a systematic search."""
-SEARCH_STATES = 5_000
-"""The limit of the systematic search from one state."""
-MAX_OPEN_SAMPLES = 4
-"""After this many samples without an answer, a test gives up looking for one that is certainly a dead end."""
 HEADROOMS = (8, 4, 2)
 """The amounts by which to raise the bounds. A packed state needs some bound, so the first that fits is used."""
 MAX_STATE_WORDS = 128
@@ -103,7 +97,7 @@ class Samples:
         self._polled_at = time.monotonic()
         run.report("sampling random states")
         self.walks = self._open_graph()
-        numbers, count = (c_uint32 * SAMPLE_COUNT)(), c_uint32(SAMPLE_COUNT)
+        numbers, count = (c_uint32 * budgets.SAMPLE_COUNT)(), c_uint32(budgets.SAMPLE_COUNT)
         self.walks.run(lambda: self._core.graph_sample(self.walks.handle, byref(self._sampler), numbers, byref(count)))
         self._check_drafts()
         self.numbers: Sequence[int] = sorted(
@@ -132,7 +126,7 @@ class Samples:
         graph = self._require_start(number, gone, withheld)
         return bool(self._core.graph_goal_holds(graph.handle, self._start, goal))
 
-    def try_runs(self, number: int, gone: Gone, withheld: Aids, runs: int = QUICK_RUNS) -> bool:
+    def try_runs(self, number: int, gone: Gone, withheld: Aids, runs: int = budgets.QUICK_SAMPLE_RUNS) -> bool:
         """Return whether one of a few random runs reaches the goal."""
         graph = self._require_start(number, gone, withheld)
         is_found = self._core.graph_try_runs(graph.handle, byref(self._sampler), self._start, self._phase, runs)
@@ -141,10 +135,12 @@ class Samples:
 
     def search(self, number: int, gone: Gone, withheld: Aids, is_hopeless: Callable[[State], bool]) -> Reach:
         """Look for the goal with all means. `is_hopeless` may show that it is unreachable even beyond the bounds."""
-        if self.try_runs(number, gone, withheld, THOROUGH_RUNS):
+        if self.try_runs(number, gone, withheld, budgets.THOROUGH_SAMPLE_RUNS):
             return Reach.GOAL
         graph = self._graphs[withheld]
-        reach = Reach(self._core.graph_search_future(graph.handle, self._start, self._phase, SEARCH_STATES))
+        reach = Reach(
+            self._core.graph_search_future(graph.handle, self._start, self._phase, budgets.SAMPLE_SEARCH_STATES)
+        )
         self._poll(graph)
         return Reach.DEAD_END if reach is Reach.OPEN and is_hopeless(self.read_start(number, gone, withheld)) else reach
 

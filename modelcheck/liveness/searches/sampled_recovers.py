@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from functools import cache, partial
 
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.counterexamples.dead_end_check import DeadEndCheck
@@ -22,14 +23,7 @@ from oneleader.modelcheck.liveness.counterexamples.dead_ends import (
 from oneleader.modelcheck.liveness.counterexamples.escapes import find_escape
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_dead_end
 from oneleader.modelcheck.liveness.graphs.packed_graph import SearchStoppedError
-from oneleader.modelcheck.liveness.graphs.samples import (
-    MAX_OPEN_SAMPLES,
-    Gone,
-    Reach,
-    Samples,
-    choose_headroom,
-    open_samples,
-)
+from oneleader.modelcheck.liveness.graphs.samples import Gone, Reach, Samples, choose_headroom, open_samples
 from oneleader.modelcheck.liveness.models.needs import NO_AIDS, OLD_MESSAGES, Aids, Attempt, Explanation, find_needs
 from oneleader.modelcheck.liveness.models.preparation_check import check_preparation, check_survivors
 from oneleader.modelcheck.liveness.models.recovers_model import MAX_EXTRA_CAPACITY, build_recovers_model
@@ -148,7 +142,7 @@ class _RecoveryTest:
             if reach is Reach.DEAD_END:
                 return reach, case
             open_cases += [case] if reach is Reach.OPEN else []
-            if len(open_cases) == MAX_OPEN_SAMPLES:
+            if len(open_cases) == budgets.MAX_OPEN_SAMPLES:
                 break
         return (Reach.OPEN, open_cases[0]) if open_cases else None
 

@@ -349,7 +349,7 @@ def explore_checks(
     # Importing the search engines takes half a second, and not every proof needs them.
     from oneleader.modelcheck.search.checks import Options, run_check
     from oneleader.modelcheck.search.engines import EngineUnavailableError
-    from oneleader.modelcheck.search.options import CHECK_ENGINE, RECOVERY_BUDGET_STATES, EngineOptions
+    from oneleader.modelcheck.search.options import CHECK_ENGINE, EngineOptions
     from oneleader.modelcheck.search.plan import CHEAPEST_FIRST
     from oneleader.modelcheck.search.witnesses import complete_coverage
 
@@ -358,7 +358,7 @@ def explore_checks(
     limits = Limits(threads=run.jobs, max_states=max_states, run=run.quiet())
     choice = EngineOptions(reduced_after=None) if max_states else CHECK_ENGINE  # This shares results with `check`.
     options = Options(limits, choice, network=proof.network, faults=faults, only=only, recovery_prover=ScheduleProver())
-    options = replace(options, recovery_budget=RECOVERY_BUDGET_STATES)
+    options = replace(options, recovery_budget=budgets.RECOVERY_BUDGET_STATES)
     for check in proof.original.checks if checks is None else checks:
         protocol = proof.original
         # The proof needs the network faults that a check may disable, but liveness is not claimed under them.

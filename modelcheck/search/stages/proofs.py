@@ -8,9 +8,9 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 
 from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.base.budgets import SMALL_SIZE
 from oneleader.modelcheck.base.jobs import can_fork, start_job
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.liveness.check import SMALL_SIZE
 from oneleader.modelcheck.search.evidence import SafetyProof, answers
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.questions import Question

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import dropwhile, takewhile
 
-from oneleader.modelcheck.liveness.check import SMALL_SIZE
+from oneleader.modelcheck.base.budgets import SMALL_SIZE
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.tasks import Agenda
 from oneleader.modelcheck.search.walk_plan import WalkTarget, plan_timely_runs

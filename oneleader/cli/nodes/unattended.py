@@ -11,7 +11,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from oneleader.api.checking import recall_explorations
-from oneleader.modelcheck.base.budgets import NEEDS_PROOF_SECONDS, NEEDS_SEARCH_SECONDS
+from oneleader.modelcheck.base.budgets import CHECK_THRESHOLD_STATES, NEEDS_PROOF_SECONDS, NEEDS_SEARCH_SECONDS
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.base.run import OutOfTimeError, make_plain_run
@@ -20,7 +20,7 @@ from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProve
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.models import build_models
-from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, EngineOptions
+from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.search.verdict import Answer, Exploration, collect_needs
 from oneleader.runtime.cluster.membership import ADD, REMOVE
 from oneleader.runtime.execution.actions import advise_on_actions, describe_requests

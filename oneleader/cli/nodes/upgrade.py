@@ -31,6 +31,7 @@ from oneleader.cli.output.console import (
 )
 from oneleader.cli.shared.nodes_option import resolve_rows_for_both
 from oneleader.cli.shared.resume import open_run
+from oneleader.modelcheck.base.budgets import CHECK_THRESHOLD_STATES
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.native.compilation.build import OPTIMISED, QUICKLY_COMPILED
@@ -38,7 +39,7 @@ from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.engines import EngineUnavailableError
-from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, EngineOptions
+from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.upgrades.as_json import upgrade_to_json
 from oneleader.modelcheck.upgrades.as_text import report

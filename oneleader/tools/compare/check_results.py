@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import field, replace
 
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.outcome import Status, raise_if_interrupted
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
@@ -25,8 +26,6 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Check, Protocol, Row
 
 SEVERITY = (Answer.HOLDS, Answer.UNKNOWN, Answer.VIOLATED)
-BRIEF_SEARCH_STATES = 50_000
-"""The limit of a search that is not expected to finish, or that a proof makes unnecessary."""
 
 
 @immutable
@@ -113,7 +112,7 @@ def _check_models(protocol: Protocol, row: Row, sizes: tuple[int, ...], options:
     explorations = []
     models = build_size_models(protocol, row, sizes, options)
     if states := options.limits.max_states:  # The assignments share the limit.
-        share = max(states // len({model.given for model in models}), min(states, BRIEF_SEARCH_STATES))
+        share = max(states // len({model.given for model in models}), min(states, budgets.BRIEF_COMPARISON_STATES))
         options = options.with_limits(max_states=share)
     for model in models:
         explorations.append(_explore_confirmed(model, options))

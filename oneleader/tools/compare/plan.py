@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
+from oneleader.modelcheck.base.budgets import SMALL_SIZE
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.liveness.check import SMALL_SIZE
 from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS
 from oneleader.modelcheck.render.conditions import describe_timely_findings
 from oneleader.modelcheck.search.tasks import NO_ANSWER

@@ -6,12 +6,13 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from pathlib import Path
 
+from oneleader.modelcheck.base.budgets import RECOVERY_BUDGET_STATES
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.fault_tolerance.engines import EngineSettings
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
-from oneleader.modelcheck.search.options import RECOVERY_BUDGET_STATES, Options
+from oneleader.modelcheck.search.options import Options
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol, Row
 from oneleader.tools.compare.proofs import Proofs

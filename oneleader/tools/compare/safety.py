@@ -7,6 +7,8 @@ from contextlib import suppress
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.reductions import steps_commute
+from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.base.budgets import CHECK_THRESHOLD_STATES
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.outcome import Status, raise_if_interrupted
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
@@ -15,33 +17,12 @@ from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProve
 from oneleader.modelcheck.render.report import describe_bounds
 from oneleader.modelcheck.search.checks import explore, plan_models, recall_check
 from oneleader.modelcheck.search.models import describe_sizes
-from oneleader.modelcheck.search.options import (
-    CHECK_ENGINE,
-    CHECK_THRESHOLD_STATES,
-    EngineOptions,
-    Options,
-    build_default_options,
-)
+from oneleader.modelcheck.search.options import CHECK_ENGINE, EngineOptions, Options, build_default_options
 from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.spec.configuration import format_restrictions
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, Protocol, Row
-from oneleader.tools.compare.check_results import (
-    BRIEF_SEARCH_STATES,
-    UNCHECKED,
-    CheckSummary,
-    SafetyScope,
-    build_size_models,
-)
-
-MAX_STATES = 100_000
-"""The states that all models of one size and bounds may have together."""
-BRIEF_REDUCED_STATES = 20_000
-"""The same for the search that precedes the proofs."""
-UNREDUCED_FACTOR = 10
-"""How many more are allowed for a search that must finish without partial-order reduction, whose states cost less."""
-MIN_STATES = 1_000
-"""The least share of one model."""
+from oneleader.tools.compare.check_results import UNCHECKED, CheckSummary, SafetyScope, build_size_models
 
 
 def add_safety(
@@ -99,7 +80,9 @@ def search_briefly(protocol: Protocol, row: Row, sizes: tuple[int, ...], options
     """
     models = build_size_models(protocol, row, sizes, options)
     options = replace(options, choice=replace(options.choice, reduced_after=None), checkpoint_directory=None)
-    options = options.with_limits(max_states=max(BRIEF_SEARCH_STATES // len(models), MIN_STATES))
+    options = options.with_limits(
+        max_states=max(budgets.BRIEF_COMPARISON_STATES // len(models), budgets.MIN_COMPARISON_STATES)
+    )
     searches = []
     for model in models:
         searches.append(last := explore(model, options, asks_liveness=False))
@@ -120,7 +103,9 @@ def reduce_briefly(
     """Improve on `search_briefly` with a few seconds of the reductions of `check`. Raises like `add_safety`."""
     reducing = replace(options, choice=CHECK_ENGINE, checkpoint_directory=None)
     row = replace(row, sizes=(sizes,))
-    last = _search(drop_liveness(protocol), row, reducing, must_finish=True, states=BRIEF_REDUCED_STATES)[-1]
+    last = _search(
+        drop_liveness(protocol), row, reducing, must_finish=True, states=budgets.BRIEF_REDUCED_COMPARISON_STATES
+    )[-1]
     if last.answer is Answer.VIOLATED:
         return _report_violation(summary, last)
     return replace(summary, safety=SafetyScope()) if last.answer is Answer.HOLDS else summary
@@ -164,8 +149,10 @@ def _list_rising_rows(protocol: Protocol, row: Row) -> Iterator[Row]:
 def _search(protocol: Protocol, row: Row, options: Options, *, must_finish: bool, states: int = 0) -> list[Exploration]:
     """Search the models of a row up to the first violation, or if they `must_finish`, up to the first that does not."""
     models = [model for model in plan_models(protocol, Check("compare", (row,)), options) if not model.for_proofs]
-    states = (states or MAX_STATES) * (UNREDUCED_FACTOR if must_finish and not steps_commute(models[0]) else 1)
-    options = options.with_limits(max_states=max(states // len(models), MIN_STATES))
+    states = (states or budgets.COMPARISON_STATES) * (
+        budgets.UNREDUCED_COMPARISON_FACTOR if must_finish and not steps_commute(models[0]) else 1
+    )
+    options = options.with_limits(max_states=max(states // len(models), budgets.MIN_COMPARISON_STATES))
     # Released reports state the length of the shortest run, and the limit on states already bounds the search for it.
     options = replace(options, choice=replace(options.choice, shortening_words=0))
     searches = []

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.protocol import Protocol, Row
-from oneleader.tools.compare.check_results import BRIEF_SEARCH_STATES, CheckSummary, SafetyScope, check_size
+from oneleader.tools.compare.check_results import CheckSummary, SafetyScope, check_size
 from oneleader.tools.compare.result import PROVED, ProofStatus
 from oneleader.tools.compare.safety import add_safety, try_other_founders
 
@@ -39,7 +40,7 @@ def check_after(
     is_hopeless = smaller is not None and smaller.answer is Answer.UNKNOWN and not smaller.is_whole
     is_brief = (is_proved and not options.limits.seconds) or (is_hopeless and options.limits.max_states)
     if is_brief:
-        summary = check_size(protocol, row, sizes, options.with_limits(max_states=BRIEF_SEARCH_STATES))
+        summary = check_size(protocol, row, sizes, options.with_limits(max_states=budgets.BRIEF_COMPARISON_STATES))
     else:
         summary = whole or check_size(protocol, row, sizes, options)
     if not is_proved and summary.answer is not Answer.VIOLATED:

@@ -8,6 +8,7 @@ import pytest
 from jsonschema import Draft202012Validator
 
 from oneleader import api
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.fault_tolerance import engines
 from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
@@ -66,7 +67,7 @@ def build_voting(variable: str = "", items: str = "", guard: str = "true", row: 
 
 @pytest.fixture(autouse=True)
 def _few_samples(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(samples, "SAMPLE_COUNT", 300)
+    monkeypatch.setattr(budgets, "SAMPLE_COUNT", 300)
 
 
 def sample(protocol: Protocol, row: Row, given=()) -> Tolerance:
@@ -170,7 +171,7 @@ def test_unfinished_search_is_no_dead_end() -> None:
 
 
 def test_states_that_a_search_left_open_are_tested_too(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(samples, "SAMPLE_COUNT", 1)
+    monkeypatch.setattr(budgets, "SAMPLE_COUNT", 1)
     items = "action jam: jammed := true\non vote(t) from other if jammed: pass"
     protocol = build_voting("jammed: bool = false", items, size=2)
     row = protocol.checks[0].rows[0]
@@ -182,8 +183,8 @@ def test_states_that_a_search_left_open_are_tested_too(monkeypatch: pytest.Monke
 
 def test_compare_keeps_tests_apart_from_its_other_results(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(engines, "DEFAULT_STATES", 100)
-    monkeypatch.setattr(safety, "MAX_STATES", 1)
-    monkeypatch.setattr(safety, "MIN_STATES", 200)
+    monkeypatch.setattr(budgets, "COMPARISON_STATES", 1)
+    monkeypatch.setattr(budgets, "MIN_COMPARISON_STATES", 200)
     monkeypatch.setattr(safety, "CHECK_THRESHOLD_STATES", None)
     result = api.compare(api.load("raft"), zones=[(1, 1, 1)], bounds="term <= 3", **QUICK)
     document = result.to_json()
@@ -205,8 +206,8 @@ def test_compare_keeps_tests_apart_from_its_other_results(monkeypatch: pytest.Mo
 )
 def test_partial_safety_check_names_all_its_restrictions(states, bounds, monkeypatch):
     monkeypatch.setattr(engines, "DEFAULT_STATES", 5)
-    monkeypatch.setattr(safety, "MAX_STATES", 1)
-    monkeypatch.setattr(safety, "MIN_STATES", states)
+    monkeypatch.setattr(budgets, "COMPARISON_STATES", 1)
+    monkeypatch.setattr(budgets, "MIN_COMPARISON_STATES", states)
     monkeypatch.setattr(safety, "CHECK_THRESHOLD_STATES", None)
     lines = {}
     result = api.compare(
@@ -220,8 +221,8 @@ def test_partial_safety_check_names_all_its_restrictions(states, bounds, monkeyp
 
 def test_compare_is_unknown_if_safety_is_checked_only_for_some_steps(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(engines, "DEFAULT_STATES", 5)
-    monkeypatch.setattr(safety, "MAX_STATES", 1)
-    monkeypatch.setattr(safety, "MIN_STATES", 5)
+    monkeypatch.setattr(budgets, "COMPARISON_STATES", 1)
+    monkeypatch.setattr(budgets, "MIN_COMPARISON_STATES", 5)
     monkeypatch.setattr(safety, "CHECK_THRESHOLD_STATES", None)
     result = api.compare(build_voting(items="safety no_leader: role != leader"), nodes=[5], **QUICK)
     assert result.exit_status == 3

@@ -9,11 +9,10 @@ import pytest
 
 from oneleader import api
 from oneleader.api import checking
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.liveness.graphs import samples
 from oneleader.modelcheck.render.summary import summarize_findings
 from oneleader.modelcheck.render.verdict_schema import VerdictFile
-from oneleader.modelcheck.search import lookahead
 from oneleader.modelcheck.search.stages import liveness
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.tools.report.applicability import Cluster, find_status, is_tested
@@ -45,8 +44,8 @@ STUCK = DIALS.replace("clear():", "clear() if position < 4 or size(node) != 4:")
 @pytest.fixture(autouse=True)
 def _small_limits(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(checking, "RECOVERY_BUDGET_STATES", 50)
-    monkeypatch.setattr(lookahead, "LARGE_SEARCH_STATES", 50)
-    monkeypatch.setattr(samples, "SAMPLE_COUNT", 100)
+    monkeypatch.setattr(budgets, "LARGE_SEARCH_STATES", 50)
+    monkeypatch.setattr(budgets, "SAMPLE_COUNT", 100)
     monkeypatch.setenv("ONELEADER_REUSE", "0")
 
 

@@ -13,7 +13,6 @@ from oneleader.api import checking
 from oneleader.cli.output.stages import format_stages
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.liveness.graphs import samples
 from oneleader.modelcheck.proof.checked_models import prove_models
 from oneleader.modelcheck.search import runner
 from oneleader.modelcheck.search.attempts import try_stages
@@ -57,7 +56,7 @@ check quick: 4 nodes, count <= 1, copy <= 1, spare <= 1
 
 @pytest.fixture(autouse=True)
 def _few_samples(monkeypatch):
-    monkeypatch.setattr(samples, "SAMPLE_COUNT", 100)
+    monkeypatch.setattr(budgets, "SAMPLE_COUNT", 100)
     monkeypatch.setattr(budgets, "WALK_STEPS", 10_000)
 
 

@@ -7,10 +7,11 @@ from unittest.mock import Mock
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.fault_tolerance import engines
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, ScenarioResult
-from oneleader.tools.compare import run, safety, stages
+from oneleader.tools.compare import run, stages
 from oneleader.tools.compare.proofs import Prover
 from tests.cli.test_shared_evidence import CORRECT
 from tests.compiler import needs_compiler
@@ -34,8 +35,8 @@ def compare(protocol, *, jobs=1, listens=True, **options):
 @pytest.fixture
 def _few_states(monkeypatch):
     """Make every model too large for the small search."""
-    monkeypatch.setattr(safety, "BRIEF_SEARCH_STATES", 5)
-    monkeypatch.setattr(safety, "MIN_STATES", 5)
+    monkeypatch.setattr(budgets, "BRIEF_COMPARISON_STATES", 5)
+    monkeypatch.setattr(budgets, "MIN_COMPARISON_STATES", 5)
 
 
 @pytest.mark.usefixtures("_few_states")

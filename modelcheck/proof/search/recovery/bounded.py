@@ -11,8 +11,8 @@ from dataclasses import replace
 from functools import lru_cache
 
 from oneleader.modelcheck.analysis.dead_messages import observes_network
+from oneleader.modelcheck.base.budgets import SMALL_SIZE
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.liveness.check import SMALL_SIZE
 from oneleader.modelcheck.liveness.models.survivors import list_crashable_groups
 from oneleader.modelcheck.proof.search.recovery.goals import is_provable
 from oneleader.modelcheck.proof.search.recovery.lemmas import derive_lemmas, to_claim

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
@@ -56,7 +57,7 @@ def test_replay_accepts_inputs_only_before_steady_state():
 
 
 def test_verdict_names_assumption_beyond_budget(monkeypatch):
-    monkeypatch.setattr(stays, "INPUT_BUDGET_STATES", 1)
+    monkeypatch.setattr(budgets, "STAYS_INPUT_STATES", 1)
     assert check(0, native=False).omits_input_states
     protocol = api.parse(SPEC.format(0))
     verdict = run_check(protocol, protocol.checks[0], Options())

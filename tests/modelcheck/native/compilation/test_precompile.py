@@ -10,6 +10,7 @@ from contextlib import ExitStack, suppress
 
 import pytest
 
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import DEFAULT_RUN, STOP_ERRORS
 from oneleader.modelcheck.base.threads import allow_fork_beside_own_threads
 from oneleader.modelcheck.native.compilation import build, precompile, tiers
@@ -21,7 +22,6 @@ from oneleader.modelcheck.native.compilation.precompile import (
     start_build,
     take_prepared,
 )
-from oneleader.modelcheck.search import lookahead
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.plan import MODEL_BY_MODEL
 from oneleader.modelcheck.search.runner import Runner
@@ -153,8 +153,8 @@ def test_check_compiles_one_library_per_size(monkeypatch):
 @needs_compiler
 @pytest.mark.usefixtures("_quick_builds_only")
 def test_long_searches_are_analyzed_once_and_use_their_early_builds(monkeypatch):
-    monkeypatch.setattr(lookahead, "LONG_SAFETY_STEPS", 0)
-    monkeypatch.setattr(lookahead, "LONG_LIVENESS_STEPS", 0)
+    monkeypatch.setattr(budgets, "LONG_SAFETY_STEPS", 0)
+    monkeypatch.setattr(budgets, "LONG_LIVENESS_STEPS", 0)
     started = count_calls(monkeypatch, precompile, "start_build")
     finished = count_calls(monkeypatch, precompile, "finish_build")
     analyses = count_calls(monkeypatch, precompile, "compute_reductions")

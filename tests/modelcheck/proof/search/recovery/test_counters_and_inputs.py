@@ -7,12 +7,12 @@ from dataclasses import replace
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.proof.search.recovery.bounded import _list_results, prove_recovers
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.recovery.queries import write_queries
 from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof, Round, Strategy
-from oneleader.modelcheck.search import lookahead
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from tests.compiler import needs_compiler
@@ -83,7 +83,7 @@ def test_certificate_names_the_input(tmp_path) -> None:
 
 @needs_compiler
 def test_check_proves_a_large_size_with_the_input_that_it_needs(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(lookahead, "LARGE_SEARCH_STATES", 1)
+    monkeypatch.setattr(budgets, "LARGE_SEARCH_STATES", 1)
     monkeypatch.setenv("ONELEADER_REUSE", "0")
     (future,) = api.check(api.parse(HOLDING), jobs=1).to_json()["explorations"][0]["future"]
     assert (future["engine"], future["holds"], future["needs_inputs"]) == ("proof", True, True)
