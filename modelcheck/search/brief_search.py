@@ -19,7 +19,9 @@ from oneleader.modelcheck.source_check.pending import defer_checks
 def limit_effort(options: Options, cpu_seconds: float) -> Options:
     """Return the options of exact searches that share a budget, and leave the user's checkpoints alone."""
     run = replace(options.run, cache=NO_CACHE).within_cpu(cpu_seconds).limit_optimization(QUICKLY_COMPILED).quiet()
-    return replace(options.with_run(run), choice=replace(options.choice, floods=False), checkpoint_directory=None)
+    return replace(
+        options.with_run(run), choice=replace(options.choice, over_approximates=False), checkpoint_directory=None
+    )
 
 
 def search_briefly(model: Model, options: Options) -> Exploration | None:

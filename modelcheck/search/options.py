@@ -46,8 +46,9 @@ class EngineOptions:
             None for never. It applies only if all reductions are enabled.
         fingerprints: The seed for hash compaction, or None to store full states.
         shortening_words: The budget of the search for the shortest counterexample, or 0 for no limit.
-        floods: Whether a large search tries a flooded network first. That finds no witnesses, so a caller that needs
-            them calls `complete_coverage`. It also allows the over-approximation of `stays`.
+        over_approximates: Whether a large search first tries a flooded network, and `stays` the clock abstraction.
+            `--without flooding` turns off both. Flooding finds no witnesses, so a caller that needs them calls
+            `complete_coverage`.
         is_repeatable: Whether the search must not depend on which specs this machine has checked before.
     """
 
@@ -56,11 +57,11 @@ class EngineOptions:
     reduced_after: int | None = POR_THRESHOLD_STATES
     fingerprints: int | None = None
     shortening_words: int = SHORTENING_WORDS
-    floods: bool = False
+    over_approximates: bool = False
     is_repeatable: bool = False
 
 
-CHECK_ENGINE = EngineOptions(reduced_after=CHECK_THRESHOLD_STATES, floods=True)
+CHECK_ENGINE = EngineOptions(reduced_after=CHECK_THRESHOLD_STATES, over_approximates=True)
 """The choice of a `check` without any option."""
 
 

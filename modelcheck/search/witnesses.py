@@ -106,7 +106,7 @@ def _add_runs(known: Exploration, real: Outcome) -> Exploration:
 def _search_exactly(known: Exploration, options: Options) -> Exploration:
     """Replace the safety search of a model, and keep its liveness results."""
     model, run = known.model, options.run
-    options = replace(options, choice=replace(options.choice, floods=False))
+    options = replace(options, choice=replace(options.choice, over_approximates=False))
     inputs, shared = ("exact search", model, options), (model, model.protocol, *model.protocol.properties)
     exact: Exploration = recall(inputs, run, shared) or search_safety(model, options, lambda _: None)
     assert exact.outcome is not None

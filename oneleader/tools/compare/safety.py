@@ -44,7 +44,7 @@ def add_safety(
     """
     row = replace(row, sizes=(sizes,))
     safety_only = drop_liveness(protocol)
-    choice = EngineOptions(reduced_after=CHECK_THRESHOLD_STATES, floods=floods)
+    choice = EngineOptions(reduced_after=CHECK_THRESHOLD_STATES, over_approximates=floods)
     reducing = replace(options, choice=choice, checkpoint_directory=None)
     other_restrictions = format_restrictions(protocol, replace(row, bounds=(), channel=None))
     for lower in _list_rising_rows(protocol, row) if widest.steps is None else ():

@@ -32,7 +32,7 @@ def choose_method(release: str | None = None, *, tests_random_states: bool = Tru
     choice = replace(CHECK_ENGINE, is_repeatable=True)
     flooding = Options(choice=choice, recovery_prover=ScheduleProver(), recovery_budget=RECOVERY_BUDGET_STATES)
     # These releases searched for the shortest run without a budget, and a claim states its length.
-    exact = replace(flooding, choice=replace(choice, shortening_words=0, floods=False))
+    exact = replace(flooding, choice=replace(choice, shortening_words=0, over_approximates=False))
     if not tests_random_states:
         prover = ScheduleProver(calls_inputs=False)
         complete = Options(choice=EngineOptions(shortening_words=0), recovery_prover=prover, merges_orders=False)

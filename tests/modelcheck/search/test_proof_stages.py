@@ -53,7 +53,9 @@ def stored_proof(monkeypatch):
         return proved
 
     for module in ("api.checking", "modelcheck.search.options"):
-        monkeypatch.setattr(f"oneleader.{module}.CHECK_ENGINE", replace(CHECK_ENGINE, reduced_after=1, floods=False))
+        monkeypatch.setattr(
+            f"oneleader.{module}.CHECK_ENGINE", replace(CHECK_ENGINE, reduced_after=1, over_approximates=False)
+        )
     monkeypatch.setattr(safety, "finish_search", finish_only_after_the_proof)
     monkeypatch.setattr(checked_models, "prove_models", prove)
 
