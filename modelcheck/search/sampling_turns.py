@@ -71,10 +71,10 @@ class _Sampler:
         self._sampling = sampling
         self._walker: Walker | None = None
         self._walks = FIRST_TURN_WALKS
-        self._seconds_left = min(
+        self._budget_seconds = min(
             options.limits.seconds or math.inf, PROOF_INVARIANT_SECONDS if model.for_proofs else math.inf
         )
-        self._early_seconds_left = EARLY_SHARE * self._seconds_left
+        self._spent_seconds = 0.0
         self._is_last_turn = False
         self._last: Outcome | None = None
 
@@ -88,27 +88,41 @@ class _Sampler:
         outcome, last = result.outcome, self._last
         if outcome is None or last is None or outcome.violations or outcome.steps >= last.steps:
             self.result = result
-        if outcome is None or self._is_last_turn or outcome.status not in (Status.WALKS, Status.TIME):
+        if outcome is None or self._is_final(outcome):
             self.is_finished = True
-            return result
-        self._seconds_left -= outcome.seconds
-        self._early_seconds_left -= outcome.seconds
-        has_stalled = last is not None and outcome.states == last.states
-        has_enough = self._walks >= self._sampling.walks if self._sampling.walks else has_stalled
-        self.is_finished = (has_enough and outcome.status is Status.WALKS) or self._seconds_left <= 0
-        self._last, self._walks = outcome, GROWTH * self._walks
-        self._is_last_turn = outcome.status is Status.TIME or self._early_seconds_left <= GROWTH * outcome.seconds
-        if outcome.status is Status.TIME and not self.is_finished and result.answer is Answer.UNKNOWN:
-            self.mark_stopped(Status.WALKS)  # The user's time limit is not reached yet.
+        else:
+            self._plan_next_turn(outcome)
+            if outcome.status is Status.TIME and result.answer is Answer.UNKNOWN:
+                self.mark_stopped(Status.WALKS)  # The user's time limit is not reached yet.
         return result
+
+    def _is_final(self, outcome: Outcome) -> bool:
+        """Return whether the model gets no turn after the one with this outcome."""
+        if self._is_last_turn or outcome.seconds >= self._compute_seconds_left():
+            return True
+        if outcome.status is not Status.WALKS:
+            return outcome.status is not Status.TIME
+        if self._sampling.walks:
+            return self._walks >= self._sampling.walks
+        return self._last is not None and outcome.states == self._last.states
+
+    def _plan_next_turn(self, outcome: Outcome) -> None:
+        """Charge a turn to the budget. The next one is the last if it would not fit into the early share."""
+        self._spent_seconds += outcome.seconds
+        self._last, self._walks = outcome, GROWTH * self._walks
+        is_too_long = GROWTH * outcome.seconds >= self._compute_seconds_left(EARLY_SHARE)
+        self._is_last_turn = outcome.status is Status.TIME or is_too_long
+
+    def _compute_seconds_left(self, share: float = 1.0) -> float:
+        return share * self._budget_seconds - self._spent_seconds
 
     def _walk(self, on_remark: RemarkCallback) -> Exploration:
         if self._walker is None:
             self._walker = prepare_walker(self.model, self._options.choice, self._options.run)
-        sampling, seconds = self._sampling, self._seconds_left
+        sampling, seconds = self._sampling, self._compute_seconds_left()
         if not self._is_last_turn:
             sampling = replace(sampling, walks=min(self._walks, sampling.walks or self._walks))
-            seconds = self._early_seconds_left
+            seconds = self._compute_seconds_left(EARLY_SHARE)
         options = self._options.with_limits(seconds=0.0 if seconds == math.inf else seconds)
         return search_with_engine(self.model, self._walker(sampling), options, on_remark)
 
