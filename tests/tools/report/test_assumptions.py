@@ -1,12 +1,14 @@
 """A report names every kind of property that depends on an assumption."""
 
+import re
+
 import pytest
 
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check, load
 from oneleader.tools.report.assumptions import list_assumptions
-from oneleader.tools.report.wording import load_wording
+from oneleader.tools.report.wording import load_brief_wording, load_wording
 
 
 @pytest.mark.parametrize(("name", "affects_deadlines"), [("raft", False), ("hosted_lock", True)])
@@ -14,6 +16,11 @@ def test_fairness_of_timed_actions_is_disclosed_for_deadlines(name, affects_dead
     protocol, _ = load(list_builtin_specs()[name])
     (fairness,) = (fact for fact in list_assumptions(protocol) if fact.about.kind == "topic.fairness")
     assert (fairness.text.kind == "assumption.timed_fairness") is affects_deadlines
+
+
+@pytest.mark.parametrize("wording", [load_wording, load_brief_wording])
+def test_no_phrase_has_an_indefinite_article_before_the_name_of_a_process_type(wording):
+    assert [phrase for phrase in wording().phrases.values() if re.search(r"\b[Aa]n? \{kind\}", phrase)] == []
 
 
 FREE = """protocol free_timer
