@@ -31,15 +31,20 @@ def check_arguments(process: Process[Any, Any], everyone: Everyone, name: str, a
 
 
 def number_processes(
-    process: Process[Any, Any], name: str, arguments: Sequence[object], names: Iterable[Name]
+    process: Process[Any, Any], name: str, arguments: Sequence[object], names: Iterable[Name], hidden_count: int = 0
 ) -> tuple[object, ...]:
-    """Return the arguments of an input with the names of processes replaced by their numbers, or raise `ValueError`."""
+    """Return the arguments of an input with the names of processes replaced by their numbers, or raise `ValueError`.
+
+    The error leaves out the first `hidden_count` arguments, which do not come from the user.
+    """
     _check_name(process, name)
     accepted, known = process.arguments.get(name, ()), {str(member): member for member in names}
     numbered = tuple(map(partial(_number_value, known), arguments, accepted))
     everyone = {kind: frozenset(n.number for n in known.values() if n.kind == kind) for kind in process.kinds}
     if len(arguments) != len(accepted) or not accepts_arguments(process, everyone, name, numbered):
-        raise _describe_mismatch(process, name, tuple(arguments), f"its name ({', '.join(sorted(known))})")
+        raise _describe_mismatch(
+            process, name, tuple(arguments), f"its name ({', '.join(sorted(known))})", hidden_count
+        )
     return numbered
 
 
@@ -50,13 +55,14 @@ def takes_any_number(process: Process[Any, Any], name: str) -> bool:
 
 def list_signatures(process: Process[Any, Any]) -> list[str]:
     """Return the inputs and actions as a spec declares them."""
-    signatures = []
-    for name in (*process.inputs, *process.actions):
-        types = [" | ".join(_describe_values(accepted)) for accepted in process.arguments.get(name, ())]
-        if name in process.parameters:
-            types = [f"{key}: {type_}" for key, type_ in zip(process.parameters[name], types, strict=False)]
-        signatures.append(f"{name}({', '.join(types)})")
-    return signatures
+    return [f"{name}({', '.join(_list_parameters(process, name))})" for name in (*process.inputs, *process.actions)]
+
+
+def _list_parameters(process: Process[Any, Any], name: str) -> list[str]:
+    types = [" | ".join(_describe_values(accepted)) for accepted in process.arguments.get(name, ())]
+    if name not in process.parameters:
+        return types
+    return [f"{key}: {type_}" for key, type_ in zip(process.parameters[name], types, strict=False)]
 
 
 def _check_name(process: Process[Any, Any], name: str) -> None:
@@ -68,8 +74,14 @@ def _describe_inputs(process: Process[Any, Any]) -> str:
     return f"The inputs and actions of a {process.kind} are: {', '.join(list_signatures(process)) or 'none'}"
 
 
-def _describe_mismatch(process: Process[Any, Any], name: str, arguments: object, process_form: str) -> ValueError:
-    sentences = [f"invalid arguments for {name}: {arguments}", _describe_inputs(process)]
+def _describe_mismatch(
+    process: Process[Any, Any], name: str, arguments: tuple[object, ...], process_form: str, hidden_count: int = 0
+) -> ValueError:
+    if hidden_count:
+        values, parameters = arguments[hidden_count:], _list_parameters(process, name)[hidden_count:]
+        sentences = [f"invalid value(s) to {name}: {', '.join(map(repr, values))}", f"Expected {', '.join(parameters)}"]
+    else:
+        sentences = [f"invalid arguments for {name}: {arguments}", _describe_inputs(process)]
     if takes_any_number(process, name):
         sentences.append("A nat is an integer from 0 to 2^63 - 1")
     if any(isinstance(accepted[0], str | tuple) for accepted in process.arguments.get(name, ())):

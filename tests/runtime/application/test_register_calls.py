@@ -42,6 +42,11 @@ def test_refused_or_invalid_write_changes_nothing():
         for values in (), (1, 2), (-1,), (2**63,), ("5",), (5.0,):
             with pytest.raises(ValueError, match="value"):
                 await one.write(token, *values)
+        with pytest.raises(ValueError, match=r"to write: -1\. Expected value: nat\.") as raised:
+            await one.write(token, -1)
+        assert "version" not in str(raised.value)
+        with pytest.raises(ValueError, match=r"\(-1, 5\).*version: nat"):
+            await one.write(token, 5, version=-1)
         assert vars(await one.read(token)) == {"version": 0, "value": 0}
 
     run_with_leader(scenario)
