@@ -17,6 +17,7 @@ from contextlib import contextmanager, nullcontext
 from functools import cache
 from importlib import import_module
 from io import TextIOWrapper
+from types import ModuleType
 from typing import Any, NamedTuple, cast
 
 import click
@@ -113,12 +114,22 @@ def _make_runner(name: str) -> Callable[[Any], None]:
             nullcontext() if is_silent else show_status_when_slow(ACTIVITIES[name]),
         ):
             try:
-                import_module(f"oneleader.cli.{COMMANDS[name].module}").run(options)
+                _import_command(name).run(options)
             except Exception as error:
                 _exit_if_mistranslated(error)
                 raise
 
     return run
+
+
+def _import_command(name: str) -> ModuleType:
+    """Import the module of a command. That can take seconds, during which the command cannot yet report a Ctrl-C."""
+    try:
+        return import_module(f"oneleader.cli.{COMMANDS[name].module}")
+    except KeyboardInterrupt:
+        if name not in INTERACTIVE_COMMANDS:
+            click.echo(f"oneleader: interrupted before `{name}` started", err=True)
+        raise
 
 
 def _exit_if_mistranslated(error: Exception) -> None:

@@ -57,6 +57,22 @@ def test_generate_prints_its_warnings_and_what_it_has_written(function, is_writt
     assert Path("node").exists() == is_written
 
 
+@pytest.mark.parametrize(
+    ("command", "function"),
+    [
+        ("generate", "generate.read"),
+        ("generate", "generate.require_buildable"),
+        ("generate", "generate.verify_upgrade"),
+        ("bundle", "bundle.read"),
+    ],
+)
+def test_interrupt_outside_the_long_phases_says_that_nothing_was_written(command, function, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(f"oneleader.cli.nodes.{function}", interrupt)
+    result = run_cli(command, "vote_forgotten", "--out", "node", "--jobs", "1", "--no-progress")
+    assert (result.returncode, result.stderr.count("nothing was written"), Path("node").exists()) == (130, 1, False)
+
+
 def test_tune_prints_the_settings_that_it_has_measured(monkeypatch):
     monkeypatch.setattr("oneleader.cli.sizing.tune.choose_and_validate", interrupt)
     setting = ("--start", "50 ms", "--spread", "50 ms", "--heartbeat", "20 ms")

@@ -207,6 +207,13 @@ def test_interrupt_during_imports_prints_no_traceback():
     assert (result.returncode, result.stderr) == (130, "")
 
 
+def test_interrupt_during_the_import_of_a_command_says_that_it_has_not_started(tmp_path):
+    program = INTERRUPT_IMPORT.replace('"click"', '"oneleader.api.generating"')
+    command = [sys.executable, "-c", program, "generate", "raft", "--out", tmp_path / "node"]
+    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert (result.returncode, result.stderr.strip()) == (130, "oneleader: interrupted before `generate` started")
+
+
 @pytest.mark.parametrize("command", COMMON_FLAGS)
 def test_help_starts_with_the_common_options_and_an_example(command):
     start, _, rest = run_cli(command, "-h").stdout.partition("Examples:")

@@ -14,6 +14,7 @@ from oneleader.cli.nodes.generate import (
     PROVING_GUARANTEES,
     announce,
     emit,
+    print_if_interrupted,
     print_package_summary,
     vet_spec,
     warn_about_guarantees,
@@ -31,14 +32,15 @@ TAKEN = sys.stdlib_module_names | {"msgspec", "prometheus_client", "uvloop"}
 
 def run(request: BundleOptions) -> None:
     """Write a wheel that contains the generated package, or print the error and exit."""
-    protocol = read(request.spec)
-    wheel = Wheel(request.name or wheel_name(protocol), request.version or wheel_version(protocol, __version__))
-    _validate_wheel(wheel)
-    if not request.out.is_dir() and (request.out.exists() or not request.out.parent.is_dir()):
-        fail(f"--out: {request.out} is not a directory and cannot be created")
-    deployment = (
-        plan_deployment(request.with_deployment, protocol, wheel) if request.with_deployment is not None else {}
-    )
+    with print_if_interrupted([NOTHING_WRITTEN]):
+        protocol = read(request.spec)
+        wheel = Wheel(request.name or wheel_name(protocol), request.version or wheel_version(protocol, __version__))
+        _validate_wheel(wheel)
+        if not request.out.is_dir() and (request.out.exists() or not request.out.parent.is_dir()):
+            fail(f"--out: {request.out} is not a directory and cannot be created")
+        deployment = (
+            plan_deployment(request.with_deployment, protocol, wheel) if request.with_deployment is not None else {}
+        )
     warnings, predecessor = vet_spec(protocol, request)
     follows = None if predecessor is None else predecessor.follows
     with announce(request, PROVING_EQUIVALENCE, known=[*warnings, NOTHING_WRITTEN]):

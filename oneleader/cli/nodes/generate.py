@@ -39,21 +39,22 @@ PROVING_GUARANTEES = "proving the guarantees of the runtime for this spec"
 
 def run(request: GenerateOptions) -> None:
     """Write a package after proving each of its steps equivalent to the spec, or print the error and exit."""
-    protocol = read(request.spec)
-    with exit_on_error(str(request.out)):
-        name = validate_package_directory(request.out)
-    wheel = Wheel(wheel_name(protocol), wheel_version(protocol, __version__))
-    deployment = (
-        plan_deployment(request.with_deployment, protocol, wheel) if request.with_deployment is not None else {}
-    )
-    if request.with_deployment is not None and request.out.resolve() in (
-        request.with_deployment.resolve(),
-        *request.with_deployment.resolve().parents,
-    ):
-        fail(f"--with-deployment: choose a directory outside {request.out}, which is replaced on every run")
-    plan = None
-    if request.with_tests is not None:
-        plan = generate_tests.plan_tests(request.with_tests, request.out, protocol, request.runtime_from)
+    with print_if_interrupted([NOTHING_WRITTEN]):
+        protocol = read(request.spec)
+        with exit_on_error(str(request.out)):
+            name = validate_package_directory(request.out)
+        wheel = Wheel(wheel_name(protocol), wheel_version(protocol, __version__))
+        deployment = (
+            plan_deployment(request.with_deployment, protocol, wheel) if request.with_deployment is not None else {}
+        )
+        if request.with_deployment is not None and request.out.resolve() in (
+            request.with_deployment.resolve(),
+            *request.with_deployment.resolve().parents,
+        ):
+            fail(f"--with-deployment: choose a directory outside {request.out}, which is replaced on every run")
+        plan = None
+        if request.with_tests is not None:
+            plan = generate_tests.plan_tests(request.with_tests, request.out, protocol, request.runtime_from)
     warnings, predecessor = vet_spec(protocol, request)
     follows = None if predecessor is None else predecessor.follows
     with announce(request, PROVING_EQUIVALENCE, known=[*warnings, NOTHING_WRITTEN]):
@@ -81,18 +82,26 @@ def run(request: GenerateOptions) -> None:
 @contextmanager
 def announce(request: GenerateOptions | BundleOptions, activity: str, known: Sequence[str] = ()) -> Iterator[None]:
     """Show an activity as the command's progress during the block. Ctrl-C prints the `known` results."""
-    with keep_results() as keep, progress_line(False if request.quiet else request.progress) as report:
-        for result in known:
-            keep(result, result)
+    with print_if_interrupted(known), progress_line(False if request.quiet else request.progress) as report:
         report(activity)
+        yield
+
+
+@contextmanager
+def print_if_interrupted(results: Sequence[str]) -> Iterator[None]:
+    """Print some results if Ctrl-C ends the block."""
+    with keep_results() as keep:
+        for result in results:
+            keep(result, result)
         yield
 
 
 def vet_spec(protocol: Protocol, request: GenerateOptions | BundleOptions) -> tuple[list[str], VerifiedUpgrade | None]:
     """Return the warnings about a spec and its verified upgrade, or exit. The quick checks come first."""
-    with exit_on_error():
-        startup = [f"{request.spec}: {warning}" for warning in require_buildable(protocol)]
-    configured = tuple(_iter_configured_sizes(protocol, request))
+    with print_if_interrupted([NOTHING_WRITTEN]):
+        with exit_on_error():
+            startup = [f"{request.spec}: {warning}" for warning in require_buildable(protocol)]
+        configured = tuple(_iter_configured_sizes(protocol, request))
     held: list[Check] = []
     with announce(request, "model-checking the spec briefly", known=[*startup, NOTHING_WRITTEN]):
         safety = list_warnings(
@@ -103,10 +112,11 @@ def vet_spec(protocol: Protocol, request: GenerateOptions | BundleOptions) -> tu
             on_holds=held.append,
             jobs=request.jobs,
         )
-    predecessor = verify_upgrade(request, protocol)
+    known = [*startup, *safety]
+    with print_if_interrupted([*known, NOTHING_WRITTEN]):
+        predecessor = verify_upgrade(request, protocol)
     brief = next(map(shrink_check, protocol.checks), None)
     is_safe = any(shrink_check(check) == brief for check in held)
-    known = [*startup, *safety]
     with announce(request, "checking which actions and inputs a recovery needs", known=[*known, NOTHING_WRITTEN]):
         requests = warn_about_requests(protocol, request.spec, brief, is_safe=is_safe, jobs=request.jobs)
     with announce(request, "testing recovery with real timers", known=[*known, *requests, NOTHING_WRITTEN]):
