@@ -27,9 +27,6 @@ from oneleader.modelcheck.sharded.worker_pool import LocalPool
 from oneleader.spec.typechecking.overrides import check_from, parse_faults
 from oneleader.spec.typechecking.typecheck import load
 
-GRACE_SECONDS = 120
-"""Extra time beyond a search's limit, for compiling and for finishing a batch."""
-
 
 class SearchError(Exception):
     """The search process did not return a result."""
@@ -45,7 +42,6 @@ class Task:
     """None selects the spec's own faults."""
     reductions: tuple[str, ...] = tuple(sorted(ALL))
     threads: int = 1
-    seconds: float = 0.0
     memory_bytes: int = 0
     disk: str | None = None
     """The directory to spill to when memory runs out."""
@@ -71,9 +67,8 @@ class SearchResult:
 
 def search(task: Task, environment: Mapping[str, str] | None = None) -> SearchResult:
     """Run a search in a child process. Raises SearchError if it fails."""
-    limit = task.seconds + GRACE_SECONDS if task.seconds else None
     command = [sys.executable, "-m", "bench.checker.search", json.dumps(asdict(task))]
-    done = run_process(command, environment=environment, seconds=limit)
+    done = run_process(command, environment=environment)
     if done.exit_status != 0:
         raise SearchError(f"{task.spec}, {task.within}: status {done.exit_status}\n{done.output[-2000:]}")
     return SearchResult(**json.loads(done.output))
@@ -88,7 +83,7 @@ def search_here(task: Task) -> SearchResult:
     if task.disk is None:
         build_target(plan_tiers(emitted.program)[-1].target)  # the build to which a long search switches
     native = compile_tiered(emitted) if task.disk is None else compile_model(add_sharding(emitted))
-    limits = Limits(task.threads, task.memory_bytes, task.seconds, stop_at_violation=False)
+    limits = Limits(task.threads, task.memory_bytes, stop_at_violation=False)
     resident = _reset_peak()
     moved, before, started = _io_bytes(), _cpu_seconds(), time.perf_counter()
     if task.disk is None:
