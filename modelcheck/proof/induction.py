@@ -45,7 +45,20 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
 Refuter = Callable[[RunContext], ProofFailure | None]
-"""Looks for a counterexample with more processes."""
+"""Looks for a counterexample."""
+
+
+@dataclass
+class Refuters:
+    """The searches for a counterexample that have not run yet. Each precedes searches that it would make pointless.
+
+    Attributes:
+        first_check: The spec's first check, if the proof has started without it.
+        larger_checks: The checks with more processes.
+    """
+
+    first_check: Refuter | None = None
+    larger_checks: Refuter | None = None
 
 
 @dataclass
@@ -54,13 +67,12 @@ class Induction:
 
     Attributes:
         side: The search without templates.
-        refute: The search for a counterexample that precedes the slow searches, until it has run.
         handover: The examination of the unfinished proof, if a user is waiting for one.
     """
 
     attempts: Attempts
     side: SideSearch
-    refute: Refuter | None
+    refuters: Refuters
     handover: Handover | None
     has_searched_data: bool = False
 
@@ -130,8 +142,8 @@ def _iter_turn(task: Induction, turn: Turn) -> Iterator[Step]:
     attempts.should_pause = lambda: budget.seconds_left <= 0 or not turn.applies(task)
     while not attempts.should_pause() and not task.side.is_decisive and task.queue:
         search = task.queue[0]
-        if search.is_slow and (refute := task.refute) is not None and not task.side.is_complete:
-            task.refute = None
+        if search.is_slow and (refute := task.refuters.larger_checks) is not None and not task.side.is_complete:
+            task.refuters.larger_checks = None
             yield _limit(
                 _make_step("running the spec's checks with one more process", partial(_stop_if_refuted, refute))
             )
@@ -154,6 +166,16 @@ def _search_data_clauses(task: Induction, run: RunContext) -> Reason:
 
 def _may_search_data(task: Induction) -> bool:
     return task.side.is_open and suits_data_search(task.attempts.protocol, task.attempts.assumptions)
+
+
+def _run_first_check(task: Induction, run: RunContext) -> Proof | Reason:
+    refute, task.refuters.first_check = task.refuters.first_check, None
+    assert refute is not None
+    return _stop_if_refuted(refute, task.attempts, task.side.watch(run))
+
+
+def _needs_first_check(task: Induction) -> bool:
+    return task.refuters.first_check is not None and not task.side.is_complete
 
 
 def _start_ic3(task: Induction, _: RunContext) -> Reason:
@@ -249,6 +271,9 @@ PLAN: tuple[Step | Turn, ...] = (
     _limit_to_half(
         Strategy("searching for an inductive invariant about the spec's data", _search_data_clauses, _may_search_data)
     ),
+    _limit_to_half(
+        Strategy("model-checking the spec", _run_first_check, _needs_first_check), lambda: budgets.BRIEF_SEARCH_SECONDS
+    ),
     _limit_to_half(replace(EXAMINE, applies=lambda task: task.has_searched_data and _needs_examination(task))),
     _limit_to_half(
         replace(RUN_IC3, applies=lambda task: task.is_about_data and task.side.can_start),
@@ -272,9 +297,9 @@ PLAN: tuple[Step | Turn, ...] = (
 )
 
 
-def _prove_group(attempts: Attempts, run: RunContext, refute: Refuter | None, handover: Handover | None) -> Proof:
+def _prove_group(attempts: Attempts, run: RunContext, refuters: Refuters, handover: Handover | None) -> Proof:
     with closing(SideSearch(attempts, run)) as side:
-        task = Induction(attempts, side, refute, handover)
+        task = Induction(attempts, side, refuters, handover)
         result = run_strategies(_iter_steps(task, run), task, run)
     if isinstance(result, Refutation):
         return result
@@ -297,7 +322,7 @@ def prove(
     protocol: Protocol,
     options: ProofOptions,
     run: RunContext = DEFAULT_RUN,
-    refute: Refuter | None = None,
+    refuters: Refuters | None = None,
     handover: Handover | None = None,
 ) -> Proof:
     """Prove the safety properties of a spec by induction, inferring an invariant if its own is insufficient.
@@ -306,7 +331,7 @@ def prove(
         protocol: The type-checked spec.
         options: The sizes, assumptions and time limits.
         run: The run that provides the workers and receives progress.
-        refute: Called before the longest searches, which a counterexample makes pointless.
+        refuters: The searches for a counterexample, if one is wanted.
         handover: Examines the proof if the first searches leave it unfinished.
 
     Returns:
@@ -322,28 +347,29 @@ def prove(
     prove_rewritten = partial(_prove_rewritten, handover)
     if options.search and (proof := prove_with_counters(protocol, options, run, prove_rewritten, limits.append)):
         return proof
-    proof = _prove_as_written(protocol, shorten_search(options) if limits else options, run, refute, handover)
+    options = shorten_search(options) if limits else options
+    proof = _prove_as_written(protocol, options, run, refuters or Refuters(), handover)
     return replace(proof, search_limits=(*limits[:1], *proof.search_limits))
 
 
 def _prove_rewritten(handover: Handover | None, protocol: Protocol, options: ProofOptions, run: RunContext) -> Proof:
     previous = load_previous_invariant(protocol) if options.reuses_invariant else ()
     stored = own_clauses.prove_from_stored(protocol, options, run, previous) if previous else None
-    return stored or _prove_as_written(protocol, options, run, None, handover)
+    return stored or _prove_as_written(protocol, options, run, Refuters(), handover)
 
 
 def _prove_as_written(
-    protocol: Protocol, options: ProofOptions, run: RunContext, refute: Refuter | None, handover: Handover | None
+    protocol: Protocol, options: ProofOptions, run: RunContext, refuters: Refuters, handover: Handover | None
 ) -> Proof:
     assumptions = resolve_assumptions(protocol, options.network, options.faults)
-    parts = [_prove_group(Attempts(protocol, options, assumptions), run, refute, handover)]
+    parts = [_prove_group(Attempts(protocol, options, assumptions), run, refuters, handover)]
     for group in list_restricted_groups(protocol, parts[0].assumptions):
         if isinstance(parts[-1], Refutation):
             break
         run.report(f"proving the properties that assume no {format_fault_kinds(group.without)}")
         observer = options.observer.convert(lambda part: _join_parts(protocol, [*parts, part]))
         attempts = Attempts(parts[-1].protocol, replace(options, observer=observer), group, parts[0].clauses)
-        parts.append(_prove_group(attempts, run, refute, handover))
+        parts.append(_prove_group(attempts, run, refuters, handover))
     if isinstance(last := parts[-1], Refutation):
         return make_refutation(protocol, options, last.failure)
     return _join_parts(protocol, parts)

@@ -1,5 +1,6 @@
 """The searches for an invariant take turns in the order of the plan."""
 
+import time
 from itertools import cycle
 
 import pytest
@@ -18,6 +19,7 @@ from tests.paths import ROOT
 pytestmark = pytest.mark.slow
 
 RUN = RunContext(jobs=1)
+SEARCH_SECONDS = 1_000_000
 FRESHEST = ROOT / "docs/examples/log_store/freshest.elect"
 STAGES = """protocol relay
 process node:
@@ -56,6 +58,23 @@ def test_templates_go_first_unless_the_property_is_about_data(spec, first, monke
     monkeypatch.setattr(Search, "attempt", stop_with("templates"))
     with pytest.raises(KeyboardInterrupt, match=f"^{first}$"):
         induction.prove(api.load(spec), ProofOptions((3,)), RUN)
+
+
+def test_searches_about_data_leave_time_for_the_templates(monkeypatch):
+    shares = []
+
+    def note_share(*arguments):
+        shares.append((arguments[-1].deadline - time.monotonic()) / SEARCH_SECONDS)
+
+    def stop(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(data_proofs, "prove_data_properties", note_share)
+    monkeypatch.setattr(FixedSizeProver, "run", note_share)
+    monkeypatch.setattr(Search, "attempt", stop)
+    with pytest.raises(KeyboardInterrupt):
+        induction.prove(api.load(FRESHEST), ProofOptions((3,), search_seconds=SEARCH_SECONDS), RUN)
+    assert shares == pytest.approx([0.5, 0.5], abs=0.01)
 
 
 def test_paused_search_finds_the_same_invariant():
