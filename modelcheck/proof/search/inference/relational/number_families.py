@@ -73,6 +73,8 @@ def make_locator(protocol: Protocol) -> Callable[[ir.Expression], set[Place]]:
     fields |= {led.token: TOKEN for led in find_nodes(protocol.properties, ir.LeaderQuantification)}
 
     def locate(expression: ir.Expression) -> set[Place]:
+        if isinstance(expression, ir.Conditional):  # The length of a log selects its last entry, but is not a term.
+            return locate(expression.yes) | locate(expression.no)
         parts = (part for part in walk_with_callees(protocol, expression) if isinstance(part, ir.Read | ir.Local))
         numbers = [part for part in parts if find_numeric_type(part.type)]
         variables = {(kind_of(part.process.type), part.variable) for part in numbers if isinstance(part, ir.Read)}
@@ -90,7 +92,7 @@ def _iter_linked_places(protocol: Protocol) -> Iterator[set[Place]]:
         protocol, (protocol.properties, *(part for item in effects for part in (item.tests, item.statement)))
     ):
         if isinstance(node, ir.Compare) and find_numeric_type(node.left.type):
-            yield locate(node)
+            yield locate(node.left) | locate(node.right)
     for effect in effects:
         statement = effect.statement
         if isinstance(statement, ir.Assign) and find_numeric_type(statement.value.type):

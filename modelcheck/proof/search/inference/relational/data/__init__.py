@@ -5,7 +5,7 @@ their premises. There are too many such clauses to track, so each is generalized
 
 | Stage | Modules |
 |---|---|
-| Choose the atoms | `messages`, `columns`, `comparisons`, `quantified_atoms`, `frames` |
+| Choose the atoms | `messages`, `columns`, `lists`, `comparisons`, `quantified_atoms`, `frames` |
 | Evaluate them on the states of the native walker | `schema`, `programs`, `engine`, `packed_states`, `samples` |
 | Find and read counterexamples to induction | `focused_world`, `counterexamples` |
 | Learn clauses | `clause`, `source`, `search` |

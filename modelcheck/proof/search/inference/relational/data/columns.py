@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
-from itertools import product, zip_longest
+from dataclasses import dataclass, replace
+from itertools import groupby, product, zip_longest
 
+from oneleader.modelcheck.proof.search.inference.relational.data.lists import ListValue
 from oneleader.modelcheck.proof.search.inference.relational.data.messages import DataFlow, Family
 from oneleader.modelcheck.proof.search.inference.relational.fact import Fact, Form
 from oneleader.modelcheck.proof.search.inference.relational.number_families import make_locator
@@ -27,6 +28,7 @@ class Column:
     family: Family | None
     record: str | None = None
     is_durable: bool = False
+    is_in_list: bool = False
 
 
 @dataclass(frozen=True, eq=False)
@@ -36,6 +38,7 @@ class Entity:
     name: str
     owners: tuple[ir.Local, ...]
     columns: tuple[Column, ...]
+    lists: tuple[ListValue, ...] = ()
 
 
 Key = tuple[Column, ...]
@@ -54,10 +57,11 @@ def describe_fact(flow: DataFlow, fact: Fact) -> Entity:
             field,
             flow.find_family((name, at)) if find_numeric_type(field.type) else None,
             part.of if part else None,
+            is_in_list=part is not None and part.is_list,
         )
         for at, (field, part) in enumerate(zip_longest(fact.bound[2:], parts))
     )
-    return Entity(name, fact.bound[:2], tuple(columns))
+    return _make_entity(name, fact.bound[:2], list(columns))
 
 
 def describe_process(flow: DataFlow, process: ir.Local, key: ir.Local | None = None) -> Entity:
@@ -70,8 +74,19 @@ def describe_process(flow: DataFlow, process: ir.Local, key: ir.Local | None = N
         elif isinstance(variable.type, MapType) or key is not None or not flow.is_live(kind, variable):
             continue
         family = flow.find_family((kind, variable.name)) if find_numeric_type(value.type) else None
-        columns.append(Column(value, family, variable.whole, variable.durable and variable.given is None))
-    return Entity(kind, (process,), tuple(columns))
+        is_in_list = variable.part is not None and variable.part.is_list
+        columns.append(Column(value, family, variable.whole, variable.durable and variable.given is None, is_in_list))
+    return _make_entity(kind, (process,), columns)
+
+
+def _make_entity(name: str, owners: tuple[ir.Local, ...], parts: Sequence[Column]) -> Entity:
+    """Return an entity in which the columns of each list are its last entry and its size, which order Raft's logs."""
+    columns, lists = [part for part in parts if not part.is_in_list], []
+    for _, (size, *entries) in groupby((part for part in parts if part.is_in_list), lambda part: part.record):
+        if entries:
+            lists.append(value := ListValue(size.expression, tuple(entry.expression for entry in entries)))
+            columns += [replace(entries[0], expression=value.read_last()), size]
+    return Entity(name, owners, tuple(columns), tuple(lists))
 
 
 class NumberUses:

@@ -53,6 +53,8 @@ def _compare(
 
 def iter_value_tests(entity: Entity, uses: NumberUses, *, is_alone: bool) -> Iterator[DataAtom]:
     """Yield the comparisons of each value with constants. The entity `is_alone` if its frame has one fact."""
+    if is_alone:
+        yield from (DataAtom(value.test_padding(), signs=Sign.FALSE) for value in entity.lists)
     for column in entity.columns:
         value, type_ = column.expression, column.expression.type
         if isinstance(type_, types.OptionType):
@@ -104,6 +106,22 @@ def iter_comparisons(first: Entity, second: Entity, uses: NumberUses) -> Iterato
     for (one,), (other,) in pair_up(zip(first.columns), zip(second.columns)):
         if one.family == other.family:
             yield from _iter_column_comparisons(one, other, uses)
+    yield from _iter_list_comparisons(first, second)
+
+
+def _iter_list_comparisons(first: Entity, second: Entity) -> Iterator[DataAtom]:
+    """Yield the atoms that one list is a prefix of another, or that both agree up to an index such as a commit."""
+    columns = dict.fromkeys((*first.columns, *second.columns))
+    families = {column.expression: column.family for column in columns if column.is_in_list}
+    for one, other in combinations(first.lists, 2) if first is second else product(first.lists, second.lists):
+        yield from (DataAtom(test, role=Role.COMPARISON) for test in (one.test_prefix(other), other.test_prefix(one)))
+        for column in columns:
+            if (
+                column.family == families[one.size]
+                and not column.is_in_list
+                and types.is_number(column.expression.type)
+            ):
+                yield DataAtom(one.test_agreement(other, column.expression), PLAIN_COST + 1, role=Role.COMPARISON)
 
 
 def _iter_column_comparisons(one: Column, other: Column, uses: NumberUses) -> Iterator[DataAtom]:

@@ -26,7 +26,7 @@ from oneleader.modelcheck.proof.search.inference.relational.data.messages import
 from oneleader.modelcheck.proof.search.inference.relational.fact import Fact, Form, everyone, list_fact_types
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.spec import protocol as ir
-from oneleader.spec.traversal import substitute_self
+from oneleader.spec.traversal import substitute_locals, substitute_self
 from oneleader.spec.types import BOOL, NAT, OptionType
 
 MAX_MATCHES = 1_000
@@ -112,6 +112,7 @@ class QuantifiedAtoms:
         field = next(iter(self._list_terms(witness)), None)
         terms = self._list_terms(entity)
         matches = self._list_matches([column for column in witness.columns if column is not field], entity)
+        matches += [((own.test_prefix(other),), None) for own, other in product(entity.lists, witness.lists)]
         for conditions, record in [*sorted(matches, key=lambda match: -len(match[0])), ((), None)]:
             has_data = bool(conditions)
             if field is not None and terms:
@@ -215,8 +216,7 @@ class QuantifiedAtoms:
         voter, (leader, token) = self._voters[self._flow.leader.kind], self._leader.bound
 
         def has_stored(process: ir.Local) -> ir.Expression:
-            reads = (column.expression for column in stored)
-            own = [ir.Read(process, read.variable, read.type) for read in reads if isinstance(read, ir.Read)]
+            own = [substitute_locals(column.expression, {voter: process}) for column in stored]
             return at_most(list_values(key), own)
 
         for name in self._flow.replies:

@@ -24,6 +24,7 @@ pytestmark = pytest.mark.slow
 
 RUN = RunContext(jobs=1)
 ACKED = Path(__file__).with_name("acked.elect").read_text(encoding="utf-8")
+MATCHING = Path(__file__).with_name("matching.elect").read_text(encoding="utf-8")
 OWN = "nothing_is_lost"
 
 
@@ -73,6 +74,16 @@ def test_no_hypotheses_are_derived_for_clauses_that_are_not_inductive():
 def test_broken_election_is_not_proved(edit):
     assert edit[0] in ACKED
     assert search(api.parse(ACKED.replace(*edit)), (3,))[0] == []
+
+
+def test_logs_match_only_if_followers_ignore_old_leaders():
+    assert search(api.parse(MATCHING), (3,))[0][-1].proved
+    assert search(api.parse(MATCHING.replace("sender if t == term and", "sender if")), (3,))[0] == []
+
+
+def test_length_of_a_log_is_not_a_term():
+    flow = DataFlow(api.parse(MATCHING), ())
+    assert {("node", "log_1"), ("node", "log_size")} & flow.terms == {("node", "log_1")}
 
 
 def test_missing_compiler_only_skips_the_search(monkeypatch):
