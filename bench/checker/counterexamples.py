@@ -26,14 +26,9 @@ def read_run(line: str) -> str:
 
 
 def find_fix(spec: Path) -> Path | None:
-    """Return the fix that a spec names. A fix under `bench/specs` is identified by its file name alone."""
+    """Return the fix that a spec names."""
     match = FIX.search(spec.read_text(encoding="utf-8"))
-    if match is None:
-        return None
-    if not match[1].startswith("bench/"):
-        return ROOT / match[1]
-    (fix,) = (ROOT / "bench/specs").rglob(Path(match[1]).name)
-    return fix
+    return None if match is None else ROOT / match[1]
 
 
 def time_run(spec: Path, options: Sequence[str], limit_seconds: float) -> Timing:
