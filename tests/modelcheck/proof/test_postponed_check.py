@@ -50,9 +50,17 @@ def test_dead_end_is_found_without_a_proof(name, fault, tmp_path, monkeypatch):
     assert run_cli("prove", "my.elect", "--jobs", "1", cwd=tmp_path).returncode == 1
 
 
-def test_dead_end_is_found_before_the_slow_searches(tmp_path, monkeypatch):
+def test_dead_end_ends_the_slow_searches_but_not_a_brief_proof_of_safety(tmp_path, monkeypatch):
     write_spec(tmp_path)
+    violations = []
+
+    def prove_briefly(task, _):
+        violations.append(task.liveness_failure.violated)
+        return make_unattempted_proof(task.protocol, task.options), task.liveness_failure
+
+    monkeypatch.setattr(prove, "_prove_only_safety", prove_briefly)
     monkeypatch.setattr(data_proofs, "prove_data_properties", lambda *_: None)
     monkeypatch.setattr(FixedSizeProver, "run", lambda *_: pytest.fail("the search without templates has started"))
     monkeypatch.setattr(Search, "attempt", lambda *_: pytest.fail("a search with templates has started"))
     assert run_cli("prove", "my.elect", "--jobs", "1", cwd=tmp_path).returncode == 1
+    assert violations == [("no_mark",)]
