@@ -119,7 +119,9 @@ def summarize_proof(
         *format_warnings(map(str.strip, warnings), warn_of_unproved_exclusion(proof, failure), width),
     )
     is_proved = proof.proved and (failure is None or not failure.is_real)
-    advice = [f"For a design review, run `oneleader report {spec}`. For details, pass -v."] if is_proved else []
+    sizes = [item.size for item in proof.sizes]
+    command = f"oneleader report {spec}" + ("" if None in sizes else f" --nodes {','.join(map(str, sizes))}")
+    advice = [f"For a design review, run `{command}`. For details, pass -v."] if is_proved else []
     return Summary(context, tuple(_explain_answer(proof, failure, found_count, advice, width)))
 
 

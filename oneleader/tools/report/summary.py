@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator
 from oneleader.modelcheck.render.layout import count, join_words
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.spec.formatting.render import sanitize_line
-from oneleader.tools.report.model import ClaimStatus, Report, Text, get_kind
+from oneleader.tools.report.model import ClaimStatus, OwnClaim, Report, Text, get_kind
 from oneleader.tools.report.properties import INVARIANT, PROVED
 from oneleader.tools.report.wording import load_brief_wording
 
@@ -28,11 +28,7 @@ def summarize_report(report: Report, width: int | None = None, *, is_for_author:
         if claim.standing is ClaimStatus.REFUTED:
             yield f"  {sanitize_line(wording.format(claim.text))}"
     if report.edit is not None and report.standing is not ClaimStatus.REFUTED:
-        yield from format_list(
-            "Own properties",
-            (f"{own.name} ({wording.label('result', own.answer)})" for own in report.edit.claims),
-            width,
-        )
+        yield from format_list("Own properties", _describe_own_claims(report, report.edit.claims), width)
     if report.standing is not ClaimStatus.REFUTED:
         yield from format_list("Properties", _count_results(report), width)
     if report.standing.holds and not is_for_author:
@@ -47,6 +43,15 @@ def summarize_report(report: Report, width: int | None = None, *, is_for_author:
         omitted = {"assumption": assumed, "general limit": len(report.not_claimed) - len(gaps)}
         counts = join_words(count(number, noun) for noun, number in omitted.items() if number)
         yield from format_list("Also in the report", [counts], width)
+
+
+def _describe_own_claims(report: Report, claims: Iterable[OwnClaim]) -> Iterator[str]:
+    """Name the sizes of each proof, because the first claim may cover more."""
+    wording = load_brief_wording()
+    scopes = {row.name: row.where for row in map(wording.apply, report.properties) if row.answer == PROVED}
+    for own in claims:
+        scope = f" for {scopes[own.name]}" if own.answer == PROVED and scopes.get(own.name) else ""
+        yield f"{own.name} ({wording.label('result', own.answer)}{scope})"
 
 
 def _count_results(report: Report) -> Iterator[str]:

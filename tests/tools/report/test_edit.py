@@ -70,6 +70,13 @@ def folder(tmp_path_factory):
     return folder
 
 
+def test_summary_names_the_sizes_of_each_own_property(folder):
+    result = run_cli(
+        "report", "new.elect", "--baseline", "old.elect", "--nodes", "3", "--out", "three.html", cwd=folder
+    )
+    assert "starts_ready (proved for 3 nodes)" in " ".join(result.stdout.split())
+
+
 def test_report_opens_with_added_and_changed_properties(folder):
     page = (folder / "report.html").read_text()
     edit = parse_report(page).report.edit
