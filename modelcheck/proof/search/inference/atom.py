@@ -172,7 +172,7 @@ def between(first: ir.Expression, middle: ir.Expression, last: ir.Expression) ->
     return disjoin_expressions(cases)
 
 
-def conjoin_expressions(parts: list[ir.Expression]) -> ir.Expression:
+def conjoin_expressions(parts: Sequence[ir.Expression]) -> ir.Expression:
     """Build the conjunction of `parts`, which is `true` if there are none."""
     return reduce(partial(ir.Logical, ir.Connective.AND), parts) if parts else ir.Constant(True, types.BOOL)
 
