@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from oneleader.spec.formatting.show import show_duration
 from oneleader.spec.lowering.clock_limits import true_duration
-from oneleader.spec.protocol import Clocks, Fault, FaultKind, Protocol
+from oneleader.spec.protocol import Clocks, Fault, FaultKind, Protocol, Timing
 
 
 def describe_timing(clocks: Clocks, *, drifts: bool) -> Iterator[str]:
@@ -48,6 +48,30 @@ def suggest_smaller_tick(protocol: Protocol, faults: Iterable[Fault]) -> Iterato
         if clock.timer not in timing.free
     ):
         yield "The timers' ranges are rounded outward to whole ticks. A smaller `tick` may remove the violation."
+
+
+def warn_of_unused_timing(protocol: Protocol, timing: Timing | None, faults: Iterable[Fault]) -> Iterator[str]:
+    """Yield a warning for a limit that lacks its fault, and for drift that lacks a limit.
+
+    Args:
+        protocol: The spec. If it declares a fault that `faults` lacks, the user has left that fault out on purpose.
+        timing: The timing assumptions, after any overrides.
+        faults: The faults that a command has covered.
+    """
+    if timing is None:
+        return
+    declared, covered = ({fault.kind for fault in group} for group in (protocol.faults, faults))
+    limits = (
+        ("drift", timing.drift is not None, FaultKind.DRIFT),
+        ("offset", timing.offset > 0, FaultKind.DRIFT),
+        ("pause", timing.pause is not None, FaultKind.PAUSE),
+    )
+    for word, is_set, fault in limits:
+        if is_set and fault not in declared | covered:
+            yield f"The limit `{word}` in `timed` has no effect without its fault. Add `{fault.value}` to the faults."
+    # For a declared fault, the linter has already said this.
+    if FaultKind.DRIFT in covered - declared and timing.drift is None and not timing.offset:
+        yield "The fault `drift` has no effect without a limit. Add one to `timed`, such as `drift 1 in 10`."
 
 
 def _describe_timers(clocks: Clocks) -> str:

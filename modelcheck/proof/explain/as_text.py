@@ -51,7 +51,7 @@ from oneleader.modelcheck.render.layout import COLUMNS, count, format_heading, f
 from oneleader.modelcheck.render.overlap import format_warnings
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.semantics.properties import FAILURE
-from oneleader.spec.analysis.time_assumptions import suggest_smaller_tick
+from oneleader.spec.analysis.time_assumptions import suggest_smaller_tick, warn_of_unused_timing
 from oneleader.spec.protocol import Compare, Everyone, Protocol, Row, Size
 from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.types import NAT
@@ -90,7 +90,7 @@ def describe_proof(
     yield from format_in_full("Assumptions", list_assumptions(proof, failure), width)
     yield from format_section("Timers", describe_timers(proof.original), width)
     yield from format_in_full("Not covered", list_gaps(proof, failure), width)
-    yield from format_warnings(map(str.strip, warnings), warn_of_unproved_exclusion(proof, failure), width)
+    yield from _format_warnings(proof, failure, warnings, width)
     yield from format_section("Method", _describe_method(proof, seconds, verbose) if has_proof else (), width)
     yield from _explain_answer(proof, failure, found_count, (), width)
 
@@ -116,7 +116,7 @@ def summarize_proof(
         *format_section("At run time", [*guarantees, *restoring], width),
         *format_briefly("Assumptions", list_assumptions(proof, failure), width),
         *format_briefly("Not covered", list_gaps(proof, failure), width),
-        *format_warnings(map(str.strip, warnings), warn_of_unproved_exclusion(proof, failure), width),
+        *_format_warnings(proof, failure, warnings, width),
     )
     is_proved = proof.proved and (failure is None or not failure.is_real)
     sizes = [item.size for item in proof.sizes]
@@ -128,6 +128,11 @@ def summarize_proof(
 def _has_proof(proof: Proof, failure: ProofFailure | None) -> bool:
     """Return whether there is a proof attempt to describe. Safety can be proved although liveness is violated."""
     return failure is None or not failure.is_real or proof.proved
+
+
+def _format_warnings(proof: Proof, failure: ProofFailure | None, warnings: Sequence[str], width: int) -> Iterator[str]:
+    unused = warn_of_unused_timing(proof.original, proof.original.timing, proof.faults)
+    return format_warnings([*map(str.strip, warnings), *unused], warn_of_unproved_exclusion(proof, failure), width)
 
 
 def _explain_answer(

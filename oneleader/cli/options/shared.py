@@ -99,8 +99,8 @@ Faults = Annotated[
 Timed = Annotated[
     str | None,
     Option(
-        "Add or override timing assumptions, for example 'drift 1 in 20, lease 15 s' (clocks drift by up to 5%, and "
-        "the timer named `lease` lasts 15 s).",
+        "Add or override timing assumptions, for example 'drift 1 in 20, lease 15 s' (with the fault `drift`, clocks "
+        "drift by up to 5%, and the timer named `lease` lasts 15 s).",
         metavar="LIST",
         shown="the spec's assumptions",
     ),
