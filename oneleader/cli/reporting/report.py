@@ -99,7 +99,7 @@ def _write_report(
     except ConfigError as problem:
         fail(f"--config: {request.config}: {problem}")
     except FalseClauseError as clause:
-        command = shlex.join(("oneleader", "prove", str(request.spec or PRODUCTION), "--clauses", str(request.clauses)))
+        command = _format_prove_command(request)
         fail(f"--clauses: a run violates the clause `{clause}`; correct or remove it. To see the run: {command}")
     context.report(f"writing {out}")
     content = _render(form, report, certificate, measured)
@@ -108,9 +108,17 @@ def _write_report(
         with handle_output_errors():
             print_prose(load_wording().format(report.claims[0].text))
             print_prose(*summarize_report(report, measure_terminal(sys.stdout), is_for_author=True))
+            if report.standing is ClaimStatus.CHECKED:
+                print_prose(f"To see why there is no proof, run: {_format_prove_command(request)}")
             next_step = f" A reviewer can verify it with: oneleader report --check {shlex.quote(str(out))}"
             print_prose(f"Saved the report to {out}.{next_step if form == HTML else ''}")
     raise Exit(STATUS[report.standing])
+
+
+def _format_prove_command(request: ReportOptions) -> str:
+    clauses = () if request.clauses is None else ("--clauses", str(request.clauses))
+    sizes = () if request.sizes is None else ("--nodes", request.sizes)
+    return shlex.join(("oneleader", "prove", str(request.spec or PRODUCTION), *clauses, *sizes))
 
 
 def _choose_proof_options(protocol: Protocol, request: ReportOptions) -> ProofOptions:

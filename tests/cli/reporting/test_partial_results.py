@@ -50,7 +50,8 @@ def write_report(*options, text=SPEC):
     ids=["nodes", "search time"],
 )
 def test_limited_report_names_its_gap_and_verifies(options, standing, gap):
-    assert write_report(*options).returncode == 0
+    result = write_report(*options)
+    assert (result.returncode, "oneleader prove spec.elect" in result.stdout) == (0, standing is ClaimStatus.CHECKED)
     report = parse_report(Path("out.html").read_text()).report
     assert report.standing is standing and gap in [statement.kind for statement in report.not_claimed]
     assert run_cli("report", "--check", "out.html").returncode == 0
