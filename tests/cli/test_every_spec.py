@@ -2,16 +2,15 @@
 
 import re
 import shlex
-from types import SimpleNamespace
 
 import pytest
 
 from oneleader.cli.main import app
+from oneleader.cli.reporting import report
 from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.typecheck import load
 from oneleader.tools.compare import proofs
-from oneleader.tools.report import certificates
 from tests.support.commands import run_cli
 
 pytestmark = pytest.mark.slow
@@ -68,13 +67,13 @@ def test_every_command_is_covered():
 def test_command_gives_a_verdict_or_a_clear_refusal(name, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     brief = ProofOptions((2, None), seconds=0.1, search_seconds=0.5, search_cpu_seconds=0.5)
-    monkeypatch.setattr(certificates, "ProofOptions", SimpleNamespace(within_cpu=lambda _: brief.start_clock()))
     monkeypatch.setattr(proofs, "COMPARISON_PROOF_SECONDS", 0.5)
     spec = tmp_path / f"{name}.elect"
     spec.write_text(shrink(name), encoding="utf-8")
     load(spec)
     for line in COMMAND_LINES:
         command = line.format(spec=spec.name, name=name)
+        monkeypatch.setattr(report, "DEFAULT_OPTIONS", brief.start_clock())
         result = run_cli(*shlex.split(command))
         assert result.returncode in (0, 1, 2, 3), command
         assert "Usage:" not in result.stderr, command
