@@ -66,6 +66,41 @@ check quick: 3 nodes
 """
 
 
+def draw_contest(rng):
+    """Return a protocol whose elections may go on at every bound. Timers, actions and messages may end them."""
+    guards = ("true", "mark", "not mark", "term >= 2", "term >= 2", "term == 2")
+    effects = ("term := term + 1", "mark := not mark", "reset short", "reset long", "stop short", "broadcast ping()")
+    heads = ("on timeout short", "on timeout long", "action first", "action second", "on ping() from peer")
+    winner, handlers = rng.choice(heads), []
+    for head in heads:
+        lines = rng.sample(effects[:-1] if "ping" in head else effects, 2)
+        lines += [f"if {rng.choice(guards[3:])}: win()"] if head == winner else []
+        guard = "true" if "timeout" in head else rng.choice(guards)
+        handlers.append(f"{head} if mode == restless and {guard}:" + "".join(f"\n    {line}" for line in lines))
+    return f"""protocol drawn
+process node:
+    mode: fresh | calm | restless = fresh
+    mark: bool = false
+    term: nat = 0
+    timer short: 10 ms
+    timer long: {rng.choice(("10 ms", "30 ms"))}
+message ping()
+procedure win():
+    mode := calm
+    stop short
+    stop long
+action settle if mode == fresh: win()
+action stir if mode == fresh:
+    mode := restless
+    reset short
+    reset long
+{chr(10).join(handlers)}
+define quorum(s: set of node): size(s) >= 1
+stays keeps with a quorum within 10 ms: mode == calm
+check quick: {rng.choice(("1 node", "2 nodes"))}, term <= 1
+"""
+
+
 def compare(model, claim):
     result = approximate(model, claim)
     event("falls back" if result is None else "holds")
@@ -80,6 +115,12 @@ def compare(model, claim):
 @given(st.integers(0, 2**32))
 def test_abstraction_is_sound_for_random_elections(seed):
     compare(*list_cases(draw_election(Random(seed)))[0])
+
+
+@drawn
+@given(st.integers(0, 2**32))
+def test_abstraction_is_sound_for_random_contests(seed):
+    compare(*list_cases(draw_contest(Random(seed)))[0])
 
 
 @drawn

@@ -180,12 +180,37 @@ def find_reachable(edges: Edges, sources: Flags, inside: Flags) -> Flags:
     visited = sources & inside
     frontier = np.flatnonzero(visited)
     while len(frontier):
-        counts = first[frontier + 1] - first[frontier]
-        starts = np.repeat(first[frontier] - np.concatenate(([0], np.cumsum(counts)[:-1])), counts)
-        following = _distinct(targets[starts + np.arange(int(counts.sum()))])
+        following = _distinct(_list_neighbours(first, targets, frontier))
         frontier = following[~visited[following]].astype(np.intp)
         visited[frontier] = True
     return visited
+
+
+def find_attractor(edges: Edges, goals: Flags, is_chosen: Flags) -> Flags:
+    """Return the least set with the `goals`, and with each state that has a chosen edge into it, or no edge out of it.
+
+    `is_chosen` marks the edges that can be chosen. A state without edges belongs to the set only if it is a goal.
+    """
+    taken = np.flatnonzero(edges.target != BEYOND).astype(np.uint32)
+    first, incoming = _build_adjacency(edges.count, edges.target[taken], taken)
+    open_counts = np.bincount(edges.origin, minlength=edges.count)
+    visited, frontier = goals.copy(), np.flatnonzero(goals)
+    while len(frontier):
+        closed = _list_neighbours(first, incoming, frontier)
+        origins = edges.origin[closed]
+        np.subtract.at(open_counts, origins, 1)
+        following = _distinct(origins[is_chosen[closed] | (open_counts[origins] == 0)])
+        frontier = following[~visited[following]].astype(np.intp)
+        visited[frontier] = True
+    return visited
+
+
+def _list_neighbours(first: NDArray[np.int64], targets: Numbers, states: NDArray[np.intp]) -> Numbers:
+    """Return the joined adjacency lists of at least one state."""
+    counts = first[states + 1] - first[states]
+    starts = np.repeat(first[states] - np.concatenate(([0], np.cumsum(counts)[:-1])), counts)
+    neighbours: Numbers = targets[starts + np.arange(int(counts.sum()))]
+    return neighbours
 
 
 def _build_adjacency(count: int, origin: Numbers, target: Numbers) -> tuple[NDArray[np.int64], Numbers]:

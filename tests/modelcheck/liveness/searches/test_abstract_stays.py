@@ -81,6 +81,13 @@ def test_quorums_follow_renamed_constants(hostile, holds):
     assert bool(approximate(*case)) == holds
 
 
+@pytest.mark.parametrize(("guard", "holds"), [("term >= 2", True), ("term == 2 and false", False)])
+def test_abstraction_accepts_endless_elections_if_an_action_can_end_them(guard, holds):
+    text = (ROOT / "tests/modelcheck/shortcuts/specs/stays/settles_by_choice.elect").read_text(encoding="utf-8")
+    (case,) = list_cases(text.replace("if term > 1:", "if term > 9:").replace("term >= 2", guard))
+    assert bool(approximate(*case)) == bool(check_stays(*case, Limits()).holds) == holds
+
+
 def test_result_names_assumption_beyond_input_budget():
     assert approximate(*list_cases(FIRST + ANGER.format("leading"))[0], input_budget=1).omits_input_states
 
