@@ -436,6 +436,26 @@ static int is_busy(const struct graph *g, const uint64_t *state)
     return 0;
 }
 
+/* Like `is_busy`, for any graph. With symmetry, a delivery that leads to a renaming of the state seems to change
+ * nothing, so the steps are then listed without symmetry, and once more with it. */
+static int is_busy_before_renaming(struct graph *g, const uint64_t *state, int phase)
+{
+    const int seems_busy = is_busy(g, state);
+    int has_delivery = 0;
+    for (uint64_t i = 0; i < g->lister->listed_count; i++)
+        has_delivery |= SORT(g->lister->listed_steps[i]) == SORT_DELIVER;
+    if (seems_busy || !has_delivery || !g->symmetric)
+        return seems_busy;
+    struct tape *const tape = g->tape;
+    const int symmetric = g->symmetric;
+    g->tape = NULL, g->symmetric = 0;
+    const int busy = expand_state(g, state, phase) && is_busy(g, state);
+    g->symmetric = symmetric;
+    expand_state(g, state, phase);
+    g->tape = tape;
+    return busy;
+}
+
 /* Modes in which steps wait until no message is in flight. With APART, timeouts wait. With PROMPT, so do clock
  * ticks, which are the only steps of the fault sort after stabilization. */
 #define APART 1
@@ -904,7 +924,9 @@ API int graph_steps_of_all(struct graph *g, int phase, int apart, int until, uin
             return g->status;
         if (g->lister->workers[0]->bounds & ~g->harmless)
             g->flags[number] |= STOPPED;
-        const int busy = apart && is_busy(g, source);
+        const int busy = apart && is_busy_before_renaming(g, source, phase);
+        if (g->status)
+            return g->status;
         for (uint64_t i = 0; i < g->lister->listed_count; i++) {
             const uint32_t label = g->lister->listed_steps[i];
             if (!SHIFTS(label) && ACTION(label) != MODEL_TICK && same_state(listed_at(g, i), source))

@@ -65,6 +65,7 @@ def _excludes_network_fault(protocol: Protocol) -> bool:
 
 ERRATA = (
     Erratum("0.8.0", "`stays ... with a quorum`, if some runs do not settle or leaders are at a bound", (STAYS,)),
+    Erratum("0.8.0", "`stays ... with a quorum`, if a message bounces between nodes", (STAYS,)),
     Erratum("0.8.0", "A `recovers` in a spec with an input that takes a `nat`", (RECOVERS, *TABLES), _takes_nat),
     Erratum("0.8.0", "A `leads_to` in a spec that sends or stores a `nat` argument", (LEADS_TO,), _takes_nat),
     Erratum("0.8.0", "A leader that can resume with its token", TABLES),
