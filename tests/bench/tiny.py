@@ -101,7 +101,9 @@ RUNS = {
     "soundness.mistakes": TinyRun("tiny", {"SPECS": Path(TINY_SPEC).parent}),
     "soundness.regressions": TinyRun("murphi_drops_conjuncts", expected_output="test_murphi_text.py"),
     "soundness.source_check": TinyRun(
-        "loop_depends_on_order", {"list_builtin_specs": dict, "COMPOUND_SEEDS": ()}, expected_output="1 of 1"
+        "loop_depends_on_order",
+        {"list_builtin_specs": dict, "COMPOUND_SEEDS": ()},
+        expected_output=f"| {'Faults caught on some spec':48} |     1 |",
     ),
     "soundness.source_check_cost": TinyRun("--runs 1", {"SPECS": ("raft",)}, saves=False),
     "soundness.verdict_checks": TinyRun("nat_too_narrow", expected_output="1 of 1"),
