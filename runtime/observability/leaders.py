@@ -176,7 +176,7 @@ class Leaders:
     def record_death(self, peer: Name) -> None:
         """Record that the process of `peer` has died."""
         if self._known is not None and self._known.who == peer:
-            self._clear_leader(f"{peer} is down")
+            self._clear_leader(f"{peer} went down")
 
     def record_timeout(self, timer: Timer) -> None:
         """Record that `timer` expired while this node was not leader.

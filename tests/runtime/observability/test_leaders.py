@@ -79,7 +79,7 @@ def test_reason_names_leader_that_disconnected_or_stopped(cluster: Cluster) -> N
     cluster.nodes[TWO].record_death(ONE)
     assert cluster.nodes[TWO].get_leader() is None
     cluster.nodes[TWO].record_timeout(ELECTION)
-    assert cluster.nodes[TWO].record_own_leadership(5).why == "node1 is down"
+    assert cluster.nodes[TWO].record_own_leadership(5).why == "node1 went down"
     cluster.write(ONE, cluster.nodes[ONE].record_step_down("was stopped"))
     assert cluster.nodes[THREE].record_own_leadership(6).why == "node1 was stopped"
 
