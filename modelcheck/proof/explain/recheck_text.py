@@ -50,9 +50,10 @@ def describe_recheck(result: CertificateVerdict, seconds: float, width: int = CO
     yield from format_section("Assumptions", [result.assumptions, *partitions, *timing, *result.trusted], width)
     yield from format_section("Not claimed", _list_unclaimed(result), width)
     obligations, sat_proofs = count(counted.obligations, "obligation"), count(counted.refutations, "SAT proof")
+    refutations = f"Oneleader's own checker verified {sat_proofs} step by step (DRUP format)."
     method = [
         f"{result.solver} checked {obligations} that were rebuilt from the spec ({seconds:.1f} s).",
-        f"Oneleader's own checker verified {sat_proofs} step by step (DRUP format).",
+        *([refutations] if counted.refutations else []),
         *(() if result.wrong else (*result.method, *describe_skips(result.skips))),
     ]
     is_unchecked = result.wrong and not counted.obligations and not counted.refutations

@@ -219,6 +219,12 @@ def test_certificate_of_another_spec_is_called_wrong_only_if_it_is(certificate: 
     assert list(describe_recheck(rechecked(certificate, other), 0.0))[-1].endswith("does NOT hold")
 
 
+def test_recheck_mentions_sat_proofs_only_if_it_verified_some(certificate: Path) -> None:
+    verdict = rechecked(certificate)
+    without_proofs = replace(verdict, counted=replace(verdict.counted, refutations=0))
+    assert ["DRUP" in " ".join(describe_recheck(each, 0.0)) for each in (verdict, without_proofs)] == [True, False]
+
+
 def test_recheck_ignores_changed_comments_and_checks(small: Path) -> None:
     text = (small / "spec.elect").read_text(encoding="utf-8")
     other = check(Source("other.elect", f"# Another comment.\n{text}\ncheck another: 2 nodes\n"))[0]
