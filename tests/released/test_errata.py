@@ -79,6 +79,12 @@ def test_rejected_report_names_only_its_erratum(name, word, tmp_path):
     assert (status, list_named(output)) == (1, [])
 
 
+def test_report_that_missed_a_bouncing_message_is_rejected(tmp_path):
+    html = (extract(V0_7_0 / "errata.tar.xz") / "mirrored_message.html").read_text(encoding="utf-8")
+    status, output = check_report(html, tmp_path)
+    assert (status, any("bounces" in construct for construct in list_named(output))) == (1, True), output
+
+
 def test_true_violation_of_stays_holds_although_a_shorter_run_is_found(tmp_path):
     status, output = check_report(read_report("deposed", V0_7_0), tmp_path)
     assert (status, earlier_runs.TITLE in " ".join(output.split())) == (0, True), output
