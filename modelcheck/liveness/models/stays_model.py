@@ -17,7 +17,7 @@ from oneleader.spec.environment import (
     StateLoss,
     list_faults_losing,
 )
-from oneleader.spec.protocol import ElapsedTicks, Network, Property, Protocol, Timing
+from oneleader.spec.protocol import ElapsedTicks, Network, OnMessage, Property, Protocol, Send, Timing
 from oneleader.spec.traversal import walk_with_callees
 
 IN_ORDER = Network(loss=True, duplication=False, reordering=False)
@@ -32,6 +32,16 @@ BOUND_INCREMENTS = (2, 6)
 """The amounts by which bounds are raised. The second is used if the first is not enough."""
 CONTINUATION_BUDGET_FACTOR = 4
 """The runs that settle only beyond the check's bounds get a further budget, this many times that of the inputs."""
+
+
+def may_resend(protocol: Protocol) -> bool:
+    """Return whether a handler can send the type of message that it receives. A broadcast excludes its own process."""
+    return any(
+        isinstance(node, Send) and node.message == handler.event.message
+        for handler in protocol.handlers
+        if isinstance(handler.event, OnMessage)
+        for node in walk_with_callees(protocol, handler.body)
+    )
 
 
 def iter_protected_quorums(model: Model, claim: Property) -> Iterator[tuple[Name, ...]]:
