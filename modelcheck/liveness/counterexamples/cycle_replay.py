@@ -364,7 +364,7 @@ class CycleChecker:
             always = len(possible) + sum(action in place.waiting for place in places) == len(places)
             if strength is None or action in taken or (strength is Strength.WEAK and not always):
                 continue
-            if all(self.is_silent(places[number].state, successor) for number, successor in possible):
+            if any(self.is_silent(places[number].state, successor) for number, successor in possible):
                 neglected.add(without_arguments(action))
                 continue
             often = "continuously" if len(possible) == len(places) else "infinitely often"
