@@ -7,7 +7,7 @@ from ctypes import POINTER, byref, c_uint8, c_uint32
 import numpy as np
 from numpy.typing import NDArray
 
-from oneleader.modelcheck.liveness.graphs.fair_scc import WAITS, Edges, find_reachable
+from oneleader.modelcheck.liveness.graphs.fair_scc import WAITS, Edges, Numbers, find_reachable
 from oneleader.modelcheck.liveness.graphs.packed_graph import Graph
 from oneleader.modelcheck.liveness.models.needs import list_inputs
 from oneleader.modelcheck.liveness.models.phases import Phase
@@ -94,6 +94,14 @@ def copy_edges(graph: Graph) -> Edges:
     shifts = labels[taken] >> np.uint32(SHIFT_BITS)
     waiting = origins[waits], actions[waits]
     return Edges(len(graph), origins[taken], targets[taken], actions[taken], shifts, waiting)
+
+
+def copy_hidden_steps(graph: Graph) -> tuple[Numbers, Numbers]:
+    """Return the states and the actions of the steps that `explore` left out because they seem to change nothing."""
+    origin, action = POINTER(c_uint32)(), POINTER(c_uint32)()
+    if not (count := int(graph.compiled.core.graph_hidden_steps(graph.handle, byref(origin), byref(action)))):
+        return np.zeros(0, np.uint32), np.zeros(0, np.uint32)
+    return np.ctypeslib.as_array(origin, (count,)).copy(), np.ctypeslib.as_array(action, (count,)).copy()
 
 
 def copy_edges_without_inputs(graph: Graph) -> Edges:

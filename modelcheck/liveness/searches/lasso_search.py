@@ -30,6 +30,7 @@ class GraphSearchResult:
         has_timelock: Whether a timelock can occur before the goal holds.
         reaches_bound: Whether any step before the goal exceeds a bound, relevant or not.
         blocked: A state of a potential counterexample and the action that a bound blocks there, if there is one.
+        pending: The states between the premise and the goal, if there is no lasso.
     """
 
     lasso: Lasso | None
@@ -38,6 +39,7 @@ class GraphSearchResult:
     has_timelock: bool = False
     reaches_bound: bool = False
     blocked: tuple[int, int] | None = None
+    pending: Flags | None = None
 
 
 def find_fair_lasso(
@@ -87,6 +89,7 @@ def find_fair_lasso(
         has_timelock=bool(timelocked.any()),
         reaches_bound=reaches_bound,
         blocked=blocked,
+        pending=pending,
     )
 
 

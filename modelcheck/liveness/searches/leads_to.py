@@ -8,7 +8,8 @@ Fairness applies to each process and each link separately, and permuting the pro
 symmetry reduction, a cycle of orbits may pass through one process's turn and then another's, so that no fairness
 assumption is ever seen to be violated. Symmetry reduction is therefore off for the infinite part of a run. It is still
 used to find where that part starts, because every state of an orbit has the same runs up to renaming. The other
-reductions merge only states that have the same labelled steps.
+reductions merge only states that have the same labelled steps, except for those that only send omitted messages. If
+such a step could decide whether a run is fair (see `hidden_steps`), the search gives no verdict with that reduction.
 
 A bound must not end a run either, because a blocked run would appear to violate every fairness assumption. A step that
 exceeds a bound counts as enabled, and a part of the graph with such a step is not considered closed. The bounds are
@@ -36,14 +37,21 @@ from itertools import islice
 
 import numpy as np
 
+from oneleader.modelcheck.analysis.reductions import DEAD_MESSAGES
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness.counterexamples.blocked_run import describe_steps, find_runaway
 from oneleader.modelcheck.liveness.counterexamples.dead_ends import replay_in_checked_model
 from oneleader.modelcheck.liveness.counterexamples.lassos import Lasso, RunBuilder
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_lasso, measure_epoch_increases
-from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
-from oneleader.modelcheck.liveness.graphs.arrays import copy_edges, evaluate_goal, find_blocked_states, map_seeds
+from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError, UnfairRunError
+from oneleader.modelcheck.liveness.graphs.arrays import (
+    copy_edges,
+    copy_hidden_steps,
+    evaluate_goal,
+    find_blocked_states,
+    map_seeds,
+)
 from oneleader.modelcheck.liveness.graphs.fair_scc import (
     BEYOND,
     Edges,
@@ -53,6 +61,7 @@ from oneleader.modelcheck.liveness.graphs.fair_scc import (
     iter_fair_sets,
 )
 from oneleader.modelcheck.liveness.graphs.fairness_sets import build_fairness_sets
+from oneleader.modelcheck.liveness.graphs.hidden_steps import HiddenSteps
 from oneleader.modelcheck.liveness.graphs.packed_graph import (
     CompiledModel,
     Graph,
@@ -107,6 +116,10 @@ MAX_REPLAYED_LASSOS = 8
 """The number of candidate lassos that the search without stale messages replays each time it pauses."""
 
 
+class _HiddenStepError(Exception):
+    """The verdict may depend on a step that the graph omits."""
+
+
 def check_leads_to(
     model: Model,
     claim: Property,
@@ -125,14 +138,19 @@ def check_leads_to(
 def _search_model(task: LivenessTask[LeadsToResult], model: Model) -> LeadsToResult:
     task, fairness = replace(task, model=model), task.blank.fairness
     prepared = prepare_model(model, task.claim, task.blank.raised_by)
-    result = task.search(prepared, _check_natively, _check_with_reference)
+    try:
+        result = task.search(prepared, _check_natively, _check_with_reference)
+    except _HiddenStepError:
+        task = replace(task, reductions=task.reductions - {DEAD_MESSAGES})
+        result = task.search(prepared, _check_natively, _check_with_reference)
     can_fill_links = may_be_down(model.faults) and not model.network.is_growing_set and may_stay_down(fairness)
     if result.reason is Reason.BOUND_BEFORE_GOAL and result.engine == "native" and can_fill_links:
         # The fault-free suffix may be taken to start after the last recovery. Processes that are down then stay down,
         # and the messages sent to them need not fill a link.
-        retry = task.search(prepared, partial(_check_natively, leaving=True), _check_with_reference)
-        if retry.holds is not None or retry.stopped is not None:
-            result = retry
+        with suppress(_HiddenStepError):
+            retry = task.search(prepared, partial(_check_natively, leaving=True), _check_with_reference)
+            if retry.holds is not None or retry.stopped is not None:
+                result = retry
     return result
 
 
@@ -219,6 +237,7 @@ def _search_exact_graph(
     )
     phase = Phase.LEFT if builder.leaving else _get_phase(fairness)
     result = replace(blank, rebased=tuple(name for epoch in compiled.epochs for _, name in epoch.variables))
+    omits_dead_messages = DEAD_MESSAGES in compiled.explorer.reductions.names
     findings: dict[int, GraphSearchResult] = {}
     for expanded in states.explore_in_stages(
         phase, FIRST_LASSO_SEARCH_STATES, apart=fairness.apart, until=is_unconditional
@@ -240,10 +259,29 @@ def _search_exact_graph(
             )
             if (lasso := findings[subject].lasso) is not None:
                 trace = _build_trace(builder, lasso, fairness, subject)
+                # A timer that waits is still due if it would send a dead message, but the graph does not show that.
+                if omits_dead_messages and fairness.apart and _is_unfair(trace, blank.claim):
+                    raise _HiddenStepError
                 return replace(
                     result, reason=Reason.FAIR_COUNTEREXAMPLE, bounds=_list_bounds(states, findings), trace=trace
                 )
-    return _decide(replace(result, bounds=_list_bounds(states, findings)), builder, findings, promises, limits)
+    result = _decide(replace(result, bounds=_list_bounds(states, findings)), builder, findings, promises, limits)
+    if result.holds and (builder.leaving or omits_dead_messages):
+        hidden = HiddenSteps(*copy_hidden_steps(states), compiled.actions, fairness.apart, builder.leaving)
+        edges = copy_edges(states)
+        for finding in findings.values():
+            if finding.pending is not None and hidden.can_make_fair_run(edges, finding.pending, promises):
+                raise _HiddenStepError
+    return result
+
+
+def _is_unfair(trace: Trace, claim: Property) -> bool:
+    """Return whether the reference semantics shows that a run omits a step that fairness requires."""
+    try:
+        confirm_violation(trace, claim)
+    except InvalidCounterexampleError as error:
+        return isinstance(error, UnfairRunError)
+    return False
 
 
 def _list_bounds(states: Graph, findings: Mapping[int, GraphSearchResult]) -> tuple[str, ...]:

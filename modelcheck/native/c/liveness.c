@@ -53,6 +53,7 @@ struct graph {
     int has_fixed_bounds, is_raised; /* unless the bounds are fixed, they are raised after the first phase */
     uint64_t harmless; /* mask of the bounds to ignore */
     struct edges edges;
+    struct edges hidden; /* the steps that only send messages that the graph omits; `to` holds their actions */
     struct tape *tape; /* may be null */
     uint64_t model;    /* distinguishes this model from others on the tape */
     /* These fields describe the most recently expanded state. */
@@ -487,6 +488,8 @@ API void graph_free(struct graph *g)
     free(g->edges.from);
     free(g->edges.to);
     free(g->edges.label);
+    free(g->hidden.from);
+    free(g->hidden.to);
     held_by_all -= g->held_bytes;
     free(g);
 }
@@ -539,7 +542,7 @@ API void graph_fix_bounds(struct graph *g, int is_raised)
 {
     g->has_fixed_bounds = 1;
     g->is_raised = is_raised;
-    g->next = g->reached = g->edges.count = g->bounds = g->own_bounds = 0;
+    g->next = g->reached = g->edges.count = g->hidden.count = g->bounds = g->own_bounds = 0;
 }
 
 /* Leave out the steps of an action from now on. Returns 0 if memory runs out. */
@@ -732,9 +735,8 @@ static int dive_from(struct graph *g, struct dive *d, uint32_t root, int phase, 
     return found;
 }
 
-static int edge_add(struct graph *g, uint32_t from, uint32_t to, uint32_t label, int labelled)
+static int edges_append(struct graph *g, struct edges *e, uint32_t from, uint32_t to, uint32_t label, int labelled)
 {
-    struct edges *e = &g->edges;
     uint64_t targets = e->room, labels = e->room;
     if (e->count == e->room && (!reserve(g, &e->to, &targets, e->count + 1, sizeof *e->to) ||
                                 (labelled && !reserve(g, &e->label, &labels, e->count + 1, sizeof *e->label)) ||
@@ -746,6 +748,11 @@ static int edge_add(struct graph *g, uint32_t from, uint32_t to, uint32_t label,
         e->label[e->count] = label;
     e->count++;
     return 1;
+}
+
+static int edge_add(struct graph *g, uint32_t from, uint32_t to, uint32_t label, int labelled)
+{
+    return edges_append(g, &g->edges, from, to, label, labelled);
 }
 
 /* Propagate a flag backward along the edges, to every state that can reach a flagged state. */
@@ -907,7 +914,8 @@ API int graph_future(struct graph *g, uint32_t from, int phase, uint64_t *out)
 /* ---- edges for cycle detection ---- */
 
 /* Expand all states and their descendants in the given phase, and store every step as a labelled edge. A step that
- * exceeds a bound leads to NOBODY. A clock tick is a step even if it does not change the state.
+ * exceeds a bound leads to NOBODY. A clock tick is a step even if it does not change the state. Any other step that
+ * seems to change nothing is stored as a hidden step.
  *
  * With `apart`, timeouts (and with PROMPT, ticks) lead to WAITS while a message that would have an effect is in
  * flight. With `until`, states that satisfy the second goal are not expanded. The function returns before it expands
@@ -929,9 +937,12 @@ API int graph_steps_of_all(struct graph *g, int phase, int apart, int until, uin
             return g->status;
         for (uint64_t i = 0; i < g->lister->listed_count; i++) {
             const uint32_t label = g->lister->listed_steps[i];
-            if (!SHIFTS(label) && ACTION(label) != MODEL_TICK && same_state(listed_at(g, i), source))
-                continue; /* the step only resends dead messages */
             const int waits = busy && waits_for_messages(label, apart);
+            if (!SHIFTS(label) && ACTION(label) != MODEL_TICK && same_state(listed_at(g, i), source)) {
+                if (!waits && !edges_append(g, &g->hidden, (uint32_t)number, ACTION(label), 0, 0))
+                    return g->status;
+                continue;
+            }
             const uint32_t to = waits ? WAITS : successor_add(g, i, (uint32_t)number);
             if (to == NOBODY || !edge_add(g, (uint32_t)number, to, label, 1))
                 return g->status;
@@ -949,6 +960,13 @@ API uint64_t graph_edges(const struct graph *g, const uint32_t **from, const uin
     *to = g->edges.to;
     *label = g->edges.label;
     return g->edges.count;
+}
+
+API uint64_t graph_hidden_steps(const struct graph *g, const uint32_t **from, const uint32_t **action)
+{
+    *from = g->hidden.from;
+    *action = g->hidden.to;
+    return g->hidden.count;
 }
 
 /* Return whether goal `which` holds in a state for all processes. */

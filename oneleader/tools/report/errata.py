@@ -51,6 +51,10 @@ def _takes_nat(protocol: Protocol) -> bool:
     )
 
 
+def _has_messages(protocol: Protocol) -> bool:
+    return bool(protocol.messages)
+
+
 def _has_constants(protocol: Protocol) -> bool:
     return any(variable.given for kind in protocol.kinds for variable in kind.variables)
 
@@ -66,6 +70,9 @@ def _excludes_network_fault(protocol: Protocol) -> bool:
 ERRATA = (
     Erratum("0.8.0", "`stays ... with a quorum`, if some runs do not settle or leaders are at a bound", (STAYS,)),
     Erratum("0.8.0", "`stays ... with a quorum`, if a message bounces between nodes", (STAYS,)),
+    Erratum(
+        "0.8.0", "A `leads_to`, if a step only sends a message that can have no effect", (LEADS_TO,), _has_messages
+    ),
     Erratum("0.8.0", "A `recovers` in a spec with an input that takes a `nat`", (RECOVERS, *TABLES), _takes_nat),
     Erratum("0.8.0", "A `leads_to` in a spec that sends or stores a `nat` argument", (LEADS_TO,), _takes_nat),
     Erratum("0.8.0", "A leader that can resume with its token", TABLES),
