@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from itertools import chain, cycle, islice
 
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.base.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.native.bindings.engine import Explorer
 from oneleader.modelcheck.native.bindings.random_walk import branch_from, compile_walker, walk
@@ -83,6 +83,7 @@ class Samples:
                 states, limits = array("Q"), Limits(1, MEMORY_BYTES, run=run)
                 outcome = walk(explorer, limits, 1, count // len(models), visited=states).outcome
                 run.check()
+                raise_if_interrupted(outcome.status)
                 self.violated = self.violated or next((hit.checked.name for hit in outcome.violations), None)
                 engine.make_quick(self._add(walker, states))
                 self._add_novel(walker, states[: ATLAS_SEED_STATES * walker.words])

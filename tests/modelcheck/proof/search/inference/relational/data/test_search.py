@@ -6,7 +6,9 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.native.bindings import random_walk
 from oneleader.modelcheck.proof import induction
 from oneleader.modelcheck.proof.data_proofs import prove_data_properties
 from oneleader.modelcheck.proof.search import own_clauses
@@ -61,6 +63,12 @@ def test_saved_clauses_are_proved_again_with_derived_hypotheses(proofs, monkeypa
     options = ProofOptions((4,), search=False, seconds=600.0)
     assert induction.prove(protocol, options, RunContext(jobs=1, report=lines.append)).proved
     assert any("which clauses each goal needs" in line for line in lines)
+
+
+def test_ctrl_c_during_the_first_walks_ends_the_search(monkeypatch):
+    monkeypatch.setattr(random_walk, "run_cancellable", lambda *_: Status.CANCELLED.value)
+    with pytest.raises(KeyboardInterrupt):
+        search(api.parse(ACKED), (3,))
 
 
 def test_no_hypotheses_are_derived_for_clauses_that_are_not_inductive():
