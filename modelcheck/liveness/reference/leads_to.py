@@ -173,7 +173,10 @@ def _leads_to(
 
 
 def is_blocked(graphs: StateGraphs, state: State, fairness: Fairness) -> bool:
-    """Return whether a relevant bound blocks a step. If messages have a maximum delay, a full link is not relevant."""
+    """Return whether a relevant bound blocks a step.
+
+    If messages have a maximum delay, a full link is not relevant while deliveries may still empty it.
+    """
     model = graphs.model
     clocks = model.protocol.clocks
     possible = (
@@ -181,10 +184,19 @@ def is_blocked(graphs: StateGraphs, state: State, fairness: Fairness) -> bool:
         if fairness.calm
         else list_successors(with_faulty_phase_bounds(model), state)
     )
-    late = clocks is not None and clocks.delay is not None
+    late = clocks is not None and clocks.delay is not None and not _is_stalled(graphs, state)
     return any(
         successor.beyond is not None and not (late and is_channel_bound(successor.beyond)) for successor in possible
     )
+
+
+def _is_stalled(graphs: StateGraphs, state: State) -> bool:
+    """Return whether a step is blocked although no message of its process, or no message at all, can arrive."""
+    steps = [(edge["action"], after) for _, after, edge in graphs.steps.out_edges(state, data=True)]
+    blocked = {action for action, after in steps if after == BEYOND}
+    deliveries = {action for action, _ in steps if action.sort is ActionKind.DELIVER}
+    senders = {action.sender for action in deliveries}
+    return deliveries <= blocked or any(action.process not in senders for action in blocked)
 
 
 def awaits_recovery(graphs: StateGraphs, state: State, fairness: Fairness) -> bool:

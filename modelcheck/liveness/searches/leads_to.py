@@ -61,6 +61,7 @@ from oneleader.modelcheck.liveness.graphs.fair_scc import (
     iter_fair_sets,
 )
 from oneleader.modelcheck.liveness.graphs.fairness_sets import build_fairness_sets
+from oneleader.modelcheck.liveness.graphs.full_links import find_stalled_states
 from oneleader.modelcheck.liveness.graphs.hidden_steps import HiddenSteps
 from oneleader.modelcheck.liveness.graphs.packed_graph import (
     CompiledModel,
@@ -230,7 +231,8 @@ def _search_exact_graph(
     if fairness.calm and not is_unconditional:
         reached.explore(Phase.FAULTY)
         faulty_edges = copy_edges(reached)
-    if clocks is not None and clocks.delay is not None:
+    has_delay = clocks is not None and clocks.delay is not None
+    if has_delay:
         states.ignore_links()  # the messages on a full link are delivered first
     forced = frozenset(
         number for number, action in enumerate(compiled.actions) if clocks is not None and is_forced(clocks, action)
@@ -245,6 +247,9 @@ def _search_exact_graph(
         edges = copy_edges(states)
         result = replace(result, states=len(states), steps=len(edges.origin))
         earlier_edges = None if faulty_edges is None else _renumber_edges(faulty_edges, states, reached)
+        at_bound = find_blocked_states(states)
+        if has_delay:
+            at_bound |= find_stalled_states(edges, compiled.actions)
         findings = {}
         for subject in _list_subjects(compiled.model, blank.claim):
             findings[subject] = find_fair_lasso(
@@ -255,7 +260,7 @@ def _search_exact_graph(
                 promises=promises,
                 expanded=np.arange(len(states)) < expanded,
                 forced=forced,
-                at_bound=find_blocked_states(states),
+                at_bound=at_bound,
             )
             if (lasso := findings[subject].lasso) is not None:
                 trace = _build_trace(builder, lasso, fairness, subject)

@@ -55,6 +55,10 @@ def _has_messages(protocol: Protocol) -> bool:
     return bool(protocol.messages)
 
 
+def _has_delay(protocol: Protocol) -> bool:
+    return protocol.clocks is not None and protocol.clocks.delay is not None
+
+
 def _has_constants(protocol: Protocol) -> bool:
     return any(variable.given for kind in protocol.kinds for variable in kind.variables)
 
@@ -73,6 +77,7 @@ ERRATA = (
     Erratum(
         "0.8.0", "A `leads_to`, if a step only sends a message that can have no effect", (LEADS_TO,), _has_messages
     ),
+    Erratum("0.8.0", "A `leads_to` in a spec with a `delay`, if a link cannot be emptied", (LEADS_TO,), _has_delay),
     Erratum("0.8.0", "A `recovers` in a spec with an input that takes a `nat`", (RECOVERS, *TABLES), _takes_nat),
     Erratum("0.8.0", "A `leads_to` in a spec that sends or stores a `nat` argument", (LEADS_TO,), _takes_nat),
     Erratum("0.8.0", "A leader that can resume with its token", TABLES),

@@ -1,0 +1,87 @@
+"""In a spec with a `delay`, a full link is ignored only if its messages can arrive first."""
+
+import pytest
+
+from oneleader.modelcheck.liveness.results import Reason
+from tests.compiler import needs_compiler
+from tests.modelcheck.liveness.searches.leads_to_support import reason
+
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+
+SENDS_OR_ENDS = """\
+protocol sends_or_ends
+timed: tick 1 s, delay 1 s
+network: reliable
+process node:
+    durable done: bool = false
+    timer t: 1 s
+message note()
+on start: reset t
+on timeout t:
+    choose other in node
+    reset t
+    if other == self:
+        done := true
+    else:
+        send note() to other
+on note() from peer: done := true
+leads_to ends: true ~> exists n in node: n.done
+"""
+ECHO = """\
+process echo:
+    idle: bool = false
+message hum() from echo to echo
+on start at echo: send hum() to self
+on hum() from peer: send hum() to self
+"""
+DOUBLES_OR_ENDS = """\
+protocol doubles_or_ends
+timed: tick 1 s, delay 1 s
+network: reliable
+process node:
+    done: bool = false
+message note()
+on start: send note() to self
+on note() from peer:
+    choose other in node
+    if other == self:
+        done := true
+    else:
+        send note() to self
+        send note() to self
+leads_to ends: true ~> done
+"""
+
+
+def check(text, row, native, fairness="eventually calm", faults=""):
+    return reason(text, row, "ends", fairness, native, faults=faults)
+
+
+@pytest.mark.parametrize(
+    ("native", "expected"), [(True, Reason.FAIR_COUNTEREXAMPLE), (False, Reason.BOUND_BEFORE_GOAL)]
+)
+def test_full_link_to_a_crashed_process_does_not_force_a_choice(native, expected):
+    assert check(SENDS_OR_ENDS, "2 nodes", native, faults="crash up to 1") is expected
+
+
+@pytest.mark.parametrize("native", [True, False])
+def test_full_link_across_a_partition_does_not_force_a_choice(native):
+    assert check(SENDS_OR_ENDS, "2 nodes", native, faults="partition up to 1") is Reason.BOUND_BEFORE_GOAL
+
+
+@pytest.mark.parametrize("native", [True, False])
+def test_messages_on_other_links_do_not_empty_a_full_link(native):
+    text = SENDS_OR_ENDS.replace("note()\non start:", "note() from node to node\non start at node:") + ECHO
+    assert check(text, "2 nodes, 1 echo", native, "", "crash of node up to 1") is Reason.BOUND_BEFORE_GOAL
+
+
+@pytest.mark.parametrize("native", [True, False])
+def test_delivery_that_overfills_its_own_link_does_not_force_a_choice(native):
+    assert check(DOUBLES_OR_ENDS, "2 nodes", native) is Reason.BOUND_BEFORE_GOAL
+
+
+@pytest.mark.parametrize("native", [True, False])
+@pytest.mark.parametrize("faults", ["", "partition up to 1"])
+def test_full_link_that_is_emptied_is_ignored(native, faults):
+    text, fairness = SENDS_OR_ENDS.replace("delay 1 s", "delay 3 s"), "eventually calm, weak recovery"
+    assert check(text, "2 nodes, channel <= 1", native, fairness, faults) is Reason.FAIR_RUNS_REACH_GOAL
