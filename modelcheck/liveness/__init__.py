@@ -31,7 +31,7 @@ Emerson and Lei (1987). One thread builds the complete graph, and enabledness is
 Symmetry reduction is off for `leads_to`, because fairness applies to each process separately: in the quotient graph,
 a starved process is indistinguishable from one that takes turns. It is used only to find the states in which the
 fault-free suffix begins, if the premise is `true`. Dead-variable reduction is off too. The other two reductions merge
-only states that have the same labelled steps. A step that only sends omitted messages has no edge, and
+only states that have the same labelled steps. A step that only sends dead messages has no edge, and
 `graphs.hidden_steps` tests whether that matters.
 
 Terms are normalized so that the smallest is zero (see `analysis.shiftable_numbers`). Adding a constant to every term

@@ -76,8 +76,7 @@ class CycleChecker:
         """Return the steps of a state that may occur in the infinite part of the run."""
         if not self.fairness.calm:
             return [successor for successor in list_successors(self.model, state) if successor.failure is None]
-        every = reference.iter_stable_steps(self.model, state, Phase.CALM)
-        successors = [successor for successor in every if not self.is_unheard(state, successor)]
+        successors = list(reference.iter_stable_steps(self.model, state, Phase.CALM))
         if self.fairness.apart and any(
             action_of(successor.step).sort is ActionKind.DELIVER for successor in successors
         ):
@@ -130,11 +129,13 @@ class CycleChecker:
     def check_can_stop(self, state: State) -> None:
         """Raise `InvalidCounterexampleError` if fairness requires a step in the last state.
 
-        Silent steps may be taken first.
+        Silent steps may be taken first, and those that only send to crashed processes may go on forever.
         """
         for _ in range(MAX_INSERTED_STEPS):
             owed = [
-                successor for successor in self.list_possible_steps(state) if self.get_fairness(successor) is not None
+                successor
+                for successor in self.list_possible_steps(state)
+                if self.get_fairness(successor) is not None and not self.is_unheard(state, successor)
             ]
             if not owed:
                 if not self.is_unchanged_by_time(state):
@@ -277,17 +278,22 @@ class CycleChecker:
         return self.model.network.is_growing_set and self.is_moving(packet) and packet not in sent
 
     def _take_silent_steps(self, state: State, added: set[Action]) -> Iterator[Successor]:
-        """Yield consecutive silent steps of the actions in `added`."""
+        """Yield consecutive silent steps of the actions in `added`, and each unheard step only once."""
+        unheard: set[Step] = set()
         for _ in range(MAX_INSERTED_STEPS):
             fitting = (
                 successor
                 for successor in self.list_possible_steps(state)
-                if without_arguments(action_of(successor.step)) in added and self.is_silent(state, successor)
+                if without_arguments(action_of(successor.step)) in added
+                and self.is_silent(state, successor)
+                and successor.step not in unheard
             )
             successor = next(fitting, None)
             if successor is None:
                 return
             yield successor
+            if self.is_unheard(state, successor):
+                unheard.add(successor.step)
             assert successor.state is not None
             state = drop_links_to(successor.state, self.gone)
 

@@ -118,7 +118,8 @@ class GraphComparison(CompiledComparison):
             return _Mode(phase, is_symmetric, is_rebasing)
         withheld = frozenset(aid for aid in (OLD_MESSAGES, *sorted(list_inputs(protocol))) if rng.random() < 0.2)
         waiting = 0 if is_symmetric else rng.choice((0, 0, APART, PROMPT))
-        return _Mode(phase, is_symmetric, is_rebasing, is_rebasing and phase is Phase.LEFT, waiting, withheld)
+        is_levelling = is_rebasing and phase is Phase.LEFT and not self.model.network.is_growing_set
+        return _Mode(phase, is_symmetric, is_rebasing, is_levelling, waiting, withheld)
 
     @contextmanager
     def _open_graph(self, mode: _Mode, state: State | None = None) -> Iterator[Graph]:
@@ -233,7 +234,11 @@ class GraphComparison(CompiledComparison):
                 return ()
             allowed = (step for step in steps if self._is_allowed(state, step, mode))
             edges = {self._convert(graph, state, step, mode): step for step in allowed}
-        expected = {e: step for e, step in edges.items() if e.target != source or e.shifts or e.action == TICK_ACTION}
+        expected = {
+            edge: step
+            for edge, step in edges.items()
+            if mode.is_levelling or edge.target != source or edge.shifts or edge.action == TICK_ACTION
+        }
         if mode.waiting and any(edge.action.sort is ActionKind.DELIVER for edge in expected):
             late = (ActionKind.TIMEOUT, ActionKind.FAULT) if mode.waiting == PROMPT else (ActionKind.TIMEOUT,)
             expected = {_Edge(e.action, WAITS) if e.action.sort in late else e: step for e, step in expected.items()}

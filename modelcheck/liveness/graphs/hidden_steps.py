@@ -1,19 +1,18 @@
 """Determine whether the steps that a reduction hides could make a run fair.
 
-A *hidden* step only sends messages that the graph omits: dead ones, or those to a process that stays down. It changes
-the real state but not the reduced one, so it has no edge. Taking it satisfies the fairness of its action, and a hidden
-delivery makes timers wait under `timers apart`. A real run can therefore be fair although its image is not.
+A *hidden* step only sends dead messages. It changes the real state but not the reduced one, so it has no edge. Taking
+it satisfies the fairness of its action, and a hidden delivery makes timers wait under `timers apart`. A real run can
+therefore be fair although its image is not.
 
 This matters only if hidden steps stay possible forever:
 
-- Each message to a process that stays down makes its link longer, so such a step is always possible.
 - A dead message changes the message set only once. There are new ones only if the run shifts an epoch infinitely often.
 - A hidden delivery that is never taken holds back the timers forever. If it is fair, the run must also visit another
   state, in which that delivery is disabled or has a visible effect.
 
 The *extended* graph has a self-loop for each hidden step. A state with a hidden delivery also gets a *twin*, in which
-the timeouts wait. Every fair real run is a fair run of that graph. The converse does not hold, so a fair run of the
-extended graph is no counterexample.
+the timeouts wait. A hidden timeout is not due there, because its messages may have been sent already. Every fair real
+run is a fair run of that graph. The converse does not hold, so a fair run of the extended graph is no counterexample.
 """
 
 from __future__ import annotations
@@ -42,14 +41,12 @@ class HiddenSteps:
     Attributes:
         actions: All actions of the model, by index.
         are_timers_apart: Whether timeouts wait for deliveries.
-        fill_links: Whether the steps send to processes that stay down, instead of sending dead messages.
     """
 
     origin: Numbers
     action: Numbers
     actions: Sequence[Action]
     are_timers_apart: bool
-    fill_links: bool
 
     def can_make_fair_run(self, edges: Edges, inside: Flags, promises: FairnessSets) -> bool:
         """Return whether the extended graph has a fair run within `inside` in which hidden steps stay possible."""
@@ -57,11 +54,10 @@ class HiddenSteps:
         blocked = np.unique(self.origin[is_blocking])
         is_neglected = np.zeros(edges.count, np.bool_)
         is_neglected[self.origin[is_blocking & ~np.isin(self.action, [*promises.weak, *promises.strong])]] = True
-        if not self.fill_links:
-            # Most graphs have no suitable SCC, and then need no extension.
-            _, component, within = compute_components(edges, inside)
-            is_suspect = within & ((edges.shifts > 0) | np.isin(edges.origin, blocked))
-            inside = inside & (is_neglected | np.isin(component, component[edges.origin[is_suspect]]))
+        # Most graphs have no suitable SCC, and then need no extension.
+        _, component, within = compute_components(edges, inside)
+        is_suspect = within & ((edges.shifts > 0) | np.isin(edges.origin, blocked))
+        inside = inside & (is_neglected | np.isin(component, component[edges.origin[is_suspect]]))
         if not inside[self.origin].any():
             return False
         extended, original = self._extend(edges, inside, blocked[inside[blocked]])
@@ -71,7 +67,7 @@ class HiddenSteps:
         def keeps_hidden_steps(members: Flags) -> bool:
             states = np.unique(original[members])
             holds_back = members[edges.count :].any() and (len(states) > 1 or is_neglected[states[0]])
-            return bool(self.fill_links or holds_back or (members[shift_origins] & members[shift_targets]).any())
+            return bool(holds_back or (members[shift_origins] & members[shift_targets]).any())
 
         return any(map(keeps_hidden_steps, iter_fair_sets(extended, inside[original], promises)))
 
@@ -96,14 +92,15 @@ class HiddenSteps:
             return [np.concatenate(parts) for parts in zip(columns, copies, strict=True)]
 
         columns = copy_to_twins(1, np.isin(columns[1], twinned))
-        has_twin, is_timeout = np.isin(columns[0], twinned), self._has_kind(columns[2], ActionKind.TIMEOUT)
+        is_due = np.isin(edges.origin, twinned) & self._has_kind(edges.action, ActionKind.TIMEOUT)
         states, timeouts = edges.waiting
         waited = np.isin(states, twinned)
         waiting = (
-            np.concatenate((states, find_twins(states[waited]), find_twins(columns[0][has_twin & is_timeout]))),
-            np.concatenate((timeouts, timeouts[waited], columns[2][has_twin & is_timeout])),
+            np.concatenate((states, find_twins(states[waited]), find_twins(edges.origin[is_due]))),
+            np.concatenate((timeouts, timeouts[waited], edges.action[is_due])),
         )
-        origin, target, action, shifts = copy_to_twins(0, has_twin & ~is_timeout)
+        is_timeout = self._has_kind(columns[2], ActionKind.TIMEOUT)
+        origin, target, action, shifts = copy_to_twins(0, np.isin(columns[0], twinned) & ~is_timeout)
         original = np.concatenate((np.arange(edges.count, dtype=np.uint32), twinned))
         return Edges(len(original), origin, target, action, shifts, waiting), original
 

@@ -8,7 +8,7 @@ Fairness applies to each process and each link separately, and permuting the pro
 symmetry reduction, a cycle of orbits may pass through one process's turn and then another's, so that no fairness
 assumption is ever seen to be violated. Symmetry reduction is therefore off for the infinite part of a run. It is still
 used to find where that part starts, because every state of an orbit has the same runs up to renaming. The other
-reductions merge only states that have the same labelled steps, except for those that only send omitted messages. If
+reductions merge only states that have the same labelled steps, except for those that only send dead messages. If
 such a step could decide whether a run is fair (see `hidden_steps`), the search gives no verdict with that reduction.
 
 A bound must not end a run either, because a blocked run would appear to violate every fairness assumption. A step that
@@ -44,7 +44,11 @@ from oneleader.modelcheck.liveness.counterexamples.dead_ends import replay_in_ch
 from oneleader.modelcheck.liveness.counterexamples.lassos import Lasso, RunBuilder
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_lasso, measure_epoch_increases
-from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError, UnfairRunError
+from oneleader.modelcheck.liveness.errors import (
+    InvalidCounterexampleError,
+    UnfairRunError,
+    UnverifiableCounterexampleError,
+)
 from oneleader.modelcheck.liveness.graphs.arrays import (
     copy_edges,
     copy_hidden_steps,
@@ -118,7 +122,14 @@ MAX_REPLAYED_LASSOS = 8
 
 
 class _HiddenStepError(Exception):
-    """The verdict may depend on a step that the graph omits."""
+    """The verdict may depend on a step that the graph omits.
+
+    `fallback` is the result to report if a search with the dead messages gives no verdict.
+    """
+
+    def __init__(self, fallback: LeadsToResult | None = None) -> None:
+        super().__init__()
+        self.fallback = fallback
 
 
 def check_leads_to(
@@ -141,17 +152,18 @@ def _search_model(task: LivenessTask[LeadsToResult], model: Model) -> LeadsToRes
     prepared = prepare_model(model, task.claim, task.blank.raised_by)
     try:
         result = task.search(prepared, _check_natively, _check_with_reference)
-    except _HiddenStepError:
+    except _HiddenStepError as error:
         task = replace(task, reductions=task.reductions - {DEAD_MESSAGES})
         result = task.search(prepared, _check_natively, _check_with_reference)
+        if result.holds is None and result.stopped is not Status.CANCELLED and error.fallback is not None:
+            return error.fallback
     can_fill_links = may_be_down(model.faults) and not model.network.is_growing_set and may_stay_down(fairness)
     if result.reason is Reason.BOUND_BEFORE_GOAL and result.engine == "native" and can_fill_links:
         # The fault-free suffix may be taken to start after the last recovery. Processes that are down then stay down,
         # and the messages sent to them need not fill a link.
-        with suppress(_HiddenStepError):
-            retry = task.search(prepared, partial(_check_natively, leaving=True), _check_with_reference)
-            if retry.holds is not None or retry.stopped is not None:
-                result = retry
+        retry = task.search(prepared, partial(_check_natively, leaving=True), _check_with_reference)
+        if retry.holds is not None or retry.stopped is not None:
+            result = retry
     return result
 
 
@@ -264,15 +276,14 @@ def _search_exact_graph(
             )
             if (lasso := findings[subject].lasso) is not None:
                 trace = _build_trace(builder, lasso, fairness, subject)
-                # A timer that waits is still due if it would send a dead message, but the graph does not show that.
-                if omits_dead_messages and fairness.apart and _is_unfair(trace, blank.claim):
-                    raise _HiddenStepError
-                return replace(
-                    result, reason=Reason.FAIR_COUNTEREXAMPLE, bounds=_list_bounds(states, findings), trace=trace
-                )
+                bounds = _list_bounds(states, findings)
+                result = replace(result, reason=Reason.FAIR_COUNTEREXAMPLE, bounds=bounds, trace=trace)
+                if omits_dead_messages and fairness.apart:
+                    _require_replay(result, trace)
+                return result
     result = _decide(replace(result, bounds=_list_bounds(states, findings)), builder, findings, promises, limits)
-    if result.holds and (builder.leaving or omits_dead_messages):
-        hidden = HiddenSteps(*copy_hidden_steps(states), compiled.actions, fairness.apart, builder.leaving)
+    if result.holds and omits_dead_messages:
+        hidden = HiddenSteps(*copy_hidden_steps(states), compiled.actions, fairness.apart)
         edges = copy_edges(states)
         for finding in findings.values():
             if finding.pending is not None and hidden.can_make_fair_run(edges, finding.pending, promises):
@@ -280,13 +291,18 @@ def _search_exact_graph(
     return result
 
 
-def _is_unfair(trace: Trace, claim: Property) -> bool:
-    """Return whether the reference semantics shows that a run omits a step that fairness requires."""
+def _require_replay(result: LeadsToResult, trace: Trace) -> None:
+    """Raise `_HiddenStepError` if the reference semantics rejects a lasso of a graph without dead messages.
+
+    A timer that waits is still due if it would send a dead message, but the graph does not show that. The replay can
+    also reject a fair lasso, because it has to guess where the hidden steps belong.
+    """
     try:
-        confirm_violation(trace, claim)
+        confirm_violation(trace, result.claim)
+    except UnverifiableCounterexampleError:
+        return
     except InvalidCounterexampleError as error:
-        return isinstance(error, UnfairRunError)
-    return False
+        raise _HiddenStepError(None if isinstance(error, UnfairRunError) else result) from error
 
 
 def _list_bounds(states: Graph, findings: Mapping[int, GraphSearchResult]) -> tuple[str, ...]:

@@ -53,7 +53,7 @@ struct graph {
     int has_fixed_bounds, is_raised; /* unless the bounds are fixed, they are raised after the first phase */
     uint64_t harmless; /* mask of the bounds to ignore */
     struct edges edges;
-    struct edges hidden; /* the steps that only send messages that the graph omits; `to` holds their actions */
+    struct edges hidden; /* the steps that only send dead messages; `to` holds their actions */
     struct tape *tape; /* may be null */
     uint64_t model;    /* distinguishes this model from others on the tape */
     /* These fields describe the most recently expanded state. */
@@ -423,13 +423,20 @@ static uint32_t successor_add(struct graph *g, uint64_t i, uint32_t parent)
     return state_add_hashed(g, listed_at(g, i), g->hashes[i], parent);
 }
 
+/* Return whether a listed step seems to change nothing. If links to crashed processes are kept empty, every such step
+ * makes one of them longer, and can be repeated forever. It is then an ordinary self-loop. */
+static int is_hidden(const struct graph *g, uint64_t i, const uint64_t *state)
+{
+    const uint32_t label = g->lister->listed_steps[i];
+    return !g->leaving && !SHIFTS(label) && ACTION(label) != MODEL_TICK && same_state(listed_at(g, i), state);
+}
+
 /* Return whether a timer that fired now would overtake an in-flight message. With `apart`, timers wait in that case. */
 static int is_busy(const struct graph *g, const uint64_t *state)
 {
     const struct search *s = g->lister;
     for (uint64_t i = 0; i < s->listed_count; i++)
-        if (SORT(s->listed_steps[i]) == SORT_DELIVER &&
-            (SHIFTS(s->listed_steps[i]) || !same_state(listed_at(g, i), state)))
+        if (SORT(s->listed_steps[i]) == SORT_DELIVER && !is_hidden(g, i, state))
             return 1;
     for (uint32_t i = 0; i < g->cut_count; i++)
         if (SORT(g->cuts[i]) == SORT_DELIVER)
@@ -914,8 +921,8 @@ API int graph_future(struct graph *g, uint32_t from, int phase, uint64_t *out)
 /* ---- edges for cycle detection ---- */
 
 /* Expand all states and their descendants in the given phase, and store every step as a labelled edge. A step that
- * exceeds a bound leads to NOBODY. A clock tick is a step even if it does not change the state. Any other step that
- * seems to change nothing is stored as a hidden step.
+ * exceeds a bound leads to NOBODY. A clock tick is a step even if it does not change the state. Hidden steps are
+ * stored separately.
  *
  * With `apart`, timeouts (and with PROMPT, ticks) lead to WAITS while a message that would have an effect is in
  * flight. With `until`, states that satisfy the second goal are not expanded. The function returns before it expands
@@ -938,7 +945,7 @@ API int graph_steps_of_all(struct graph *g, int phase, int apart, int until, uin
         for (uint64_t i = 0; i < g->lister->listed_count; i++) {
             const uint32_t label = g->lister->listed_steps[i];
             const int waits = busy && waits_for_messages(label, apart);
-            if (!SHIFTS(label) && ACTION(label) != MODEL_TICK && same_state(listed_at(g, i), source)) {
+            if (is_hidden(g, i, source)) {
                 if (!waits && !edges_append(g, &g->hidden, (uint32_t)number, ACTION(label), 0, 0))
                     return g->status;
                 continue;

@@ -82,6 +82,97 @@ on timeout t:
     else: send pong() to self
 leads_to ends: true ~> done
 """
+SENT_EARLY = """\
+protocol sent_early
+process node:
+    done: bool = false
+    odd: bool = false
+    timer t: 10 ms
+    timer u: 10 ms
+message ping()
+message pong()
+message noise()
+on start:
+    reset t
+    send ping() to self
+action flip:
+    odd := not odd
+    if odd: reset u
+    else: stop u
+on ping() from peer if odd: send pong() to peer
+on timeout t:
+    reset t
+    if odd: send noise() to self
+    else: done := true
+on timeout u: done := true
+action early: send noise() to self
+leads_to ends: true ~> done
+"""
+SENDS_LIVE_MESSAGE = """\
+protocol sends_live_message
+process node:
+    done: bool = false
+    odd: bool = false
+    timer t: 10 ms
+message ping()
+message noise()
+on start: reset t
+action flip: odd := not odd
+action poke:
+    if odd: send ping() to self
+    else: send noise() to self
+on ping() from peer if odd: done := true
+on timeout t:
+    reset t
+    odd := false
+leads_to ends: odd ~> done
+"""
+WITH_SINK = """\
+protocol with_sink
+process node:
+    done: bool = false
+    odd: bool = false
+    timer t: 10 ms
+process sink:
+    x: bool = false
+message ping() from node to node
+message note() from node to sink
+on note() from peer: x := true
+leads_to ends: true ~> (exists n in node: n.done) or (exists s in sink: up(s))
+"""
+WAITING_TIMER = """\
+on start at node: reset t
+action flip at node if not odd:
+    odd := true
+    send ping() to self
+on ping() from peer: odd := false
+on timeout t:
+    reset t
+    broadcast note()
+    if not odd: done := true
+"""
+BUSY_DELIVERY = """\
+on start at node:
+    reset t
+    send ping() to self
+on ping() from peer:
+    send ping() to self
+    broadcast note()
+on timeout t:
+    reset t
+    odd := true
+action clear at node: odd := false
+action finish at node if not odd: done := true
+"""
+FAIR_TIMER = """\
+on start at node: reset t
+action flip at node: odd := not odd
+on ping() from peer: pass
+on timeout t:
+    reset t
+    broadcast note()
+    if not odd: done := true
+"""
 APART = "eventually calm, timers apart, weak delivery"
 
 
@@ -97,7 +188,7 @@ def test_dead_message_of_one_term_is_sent_only_once():
 
 
 @pytest.mark.parametrize(
-    ("edit", "expected"), [("", Reason.BOUND_BEFORE_GOAL), ("    done := true\n", Reason.FAIR_RUNS_REACH_GOAL)]
+    ("edit", "expected"), [("", Reason.FAIR_COUNTEREXAMPLE), ("    done := true\n", Reason.FAIR_RUNS_REACH_GOAL)]
 )
 def test_message_to_a_crashed_process_satisfies_fairness(edit, expected):
     text = CRASHED_PEER.replace("    reset t\n", f"    reset t\n{edit}")
@@ -116,6 +207,31 @@ def test_delivery_that_sends_a_dead_message_holds_back_timers(timeouts, expected
 @pytest.mark.parametrize("fairness", ["eventually calm, weak delivery, weak timeout", f"{APART}, weak timeout"])
 def test_counterexample_replays_if_a_timer_first_has_to_send_a_dead_message(fairness):
     assert reason(ALWAYS_DUE, "1 node", "ends", fairness, True) is Reason.FAIR_COUNTEREXAMPLE
+
+
+@pytest.mark.parametrize("native", [True, False])
+def test_waiting_timer_is_not_due_once_its_dead_message_was_sent(native):
+    fairness = "eventually calm, timers apart, weak timeout t, strong timeout u, weak action"
+    assert reason(SENT_EARLY, "1 node", "ends", fairness, native) is Reason.FAIR_COUNTEREXAMPLE
+
+
+def test_counterexample_replays_if_a_fair_action_can_also_send_a_live_message():
+    fairness = f"{APART}, weak timeout, weak action"
+    assert reason(SENDS_LIVE_MESSAGE, "1 node", "ends", fairness, True) is Reason.FAIR_COUNTEREXAMPLE
+
+
+@pytest.mark.parametrize(
+    ("handlers", "expected"),
+    [
+        pytest.param(WAITING_TIMER, Reason.FAIR_RUNS_REACH_GOAL, id="timer stays due"),
+        pytest.param(BUSY_DELIVERY, Reason.FAIR_RUNS_REACH_GOAL, id="delivery holds back timer"),
+        pytest.param(FAIR_TIMER, Reason.FAIR_COUNTEREXAMPLE, id="timer is part of the cycle"),
+    ],
+)
+def test_message_to_a_crashed_process_is_an_effect(handlers, expected):
+    fairness, faults = f"{APART}, weak timeout, weak action", "crash of sink up to 1"
+    row = "1 node, 1 sink"
+    assert reason(WITH_SINK + handlers, row, "ends", fairness, True, network="reliable", faults=faults) is expected
 
 
 def draw_spec(rng):
