@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Sequence
 from dataclasses import replace
 
@@ -99,14 +100,16 @@ class RunBuilder:
         else:
             model = replace(model, caps=prepared.caps, channel=prepared.channel)
             prepared = replace(prepared, lower=None, lower_channel=0)
-        if self.leaving:
-            model, prepared = (
-                replace(item, channel=max(item.channel, DISPLAY_LINK_CAPACITY)) for item in (model, prepared)
-            )
+        if self.leaving:  # The packed states omit the messages to crashed processes, which may be any number.
+            prepared = replace(prepared, channel=sys.maxsize)
         taken, state, to = self._build_prefix(origin, first)
         model, prepared = permute_given_values(model, to), permute_given_values(prepared, to)
         begun = len(taken)
         taken += self._build_suffix(prepared, state, [self.states.words(number) for number in numbers], actions)
+        if self.leaving:
+            lengths = (len(link.queue) for step in taken if step.state is not None for link in step.state.links)
+            capacity = max(model.channel, DISPLAY_LINK_CAPACITY, *lengths)
+            model, prepared = (replace(item, channel=capacity) for item in (model, prepared))
         return Run(model, prepared, taken, begun)
 
     def _build_prefix(self, origin: int | None, first: int) -> tuple[list[Successor], State, Renaming]:
