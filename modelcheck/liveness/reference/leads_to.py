@@ -11,6 +11,7 @@ from oneleader.modelcheck.liveness.models.fairness_strength import is_forced, st
 from oneleader.modelcheck.liveness.models.independent_timers import find_independent_timers, is_timeout_of
 from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bound, list_subjects
 from oneleader.modelcheck.liveness.models.phases import Phase
+from oneleader.modelcheck.liveness.reference.full_links import is_stalled
 from oneleader.modelcheck.liveness.reference.recovers import (
     VisitCallback,
     find_reachable_states,
@@ -157,7 +158,7 @@ def _leads_to(
     if next(iter_fair_sets(graphs, pending, fairness), None) is not None:
         return Reason.FAIR_COUNTEREXAMPLE
     pending = {state for state in pending if not awaits_recovery(graphs, state, fairness)}
-    if any(graphs.steps.has_edge(state, BEYOND) and is_blocked(graphs, state, fairness) for state in pending):
+    if any(graphs.steps.has_edge(state, BEYOND) and is_blocked(graphs, state, fairness, goal) for state in pending):
         return Reason.BOUND_BEFORE_GOAL
     clocks = graphs.model.protocol.clocks
     held = {state for state in pending if clocks is not None and is_timelocked(graphs, state, missing)}
@@ -172,7 +173,7 @@ def _leads_to(
     return Reason.FAIR_RUNS_REACH_GOAL
 
 
-def is_blocked(graphs: StateGraphs, state: State, fairness: Fairness) -> bool:
+def is_blocked(graphs: StateGraphs, state: State, fairness: Fairness, goal: set[State]) -> bool:
     """Return whether a relevant bound blocks a step.
 
     If messages have a maximum delay, a full link is not relevant while deliveries may still empty it.
@@ -184,19 +185,14 @@ def is_blocked(graphs: StateGraphs, state: State, fairness: Fairness) -> bool:
         if fairness.calm
         else list_successors(with_faulty_phase_bounds(model), state)
     )
-    late = clocks is not None and clocks.delay is not None and not _is_stalled(graphs, state)
+
+    def list_steps(source: State) -> list[Successor]:
+        return [edge["successor"] for _, _, edge in graphs.steps.out_edges(source, data=True) if "successor" in edge]
+
+    late = clocks is not None and clocks.delay is not None and not is_stalled(state, list_steps, goal)
     return any(
         successor.beyond is not None and not (late and is_channel_bound(successor.beyond)) for successor in possible
     )
-
-
-def _is_stalled(graphs: StateGraphs, state: State) -> bool:
-    """Return whether a step is blocked although no message of its process, or no message at all, can arrive."""
-    steps = [(edge["action"], after) for _, after, edge in graphs.steps.out_edges(state, data=True)]
-    blocked = {action for action, after in steps if after == BEYOND}
-    deliveries = {action for action, _ in steps if action.sort is ActionKind.DELIVER}
-    senders = {action.sender for action in deliveries}
-    return deliveries <= blocked or any(action.process not in senders for action in blocked)
 
 
 def awaits_recovery(graphs: StateGraphs, state: State, fairness: Fairness) -> bool:

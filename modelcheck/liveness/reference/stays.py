@@ -18,6 +18,7 @@ from oneleader.modelcheck.liveness.models.model_preparation import get_initial_s
 from oneleader.modelcheck.liveness.models.needs import list_inputs
 from oneleader.modelcheck.liveness.models.phases import FAULT_STEPS, Phase
 from oneleader.modelcheck.liveness.models.stays_model import has_protected_quorum, has_rounded_durations
+from oneleader.modelcheck.liveness.reference.full_links import is_stalled
 from oneleader.modelcheck.liveness.reference.recovers import (
     VisitCallback,
     explore_from,
@@ -220,15 +221,24 @@ def check_stays_without_quorum(model: Model, claim: Property, on_visit: VisitCal
         on_visit,
     )
     successors, cut = explore_from(list(states), lambda source: iter_steady_steps(model, source), on_visit)
+
+    def is_true_of(subject: Name | None, state: State) -> bool:
+        return bool(evaluate(claim.expression, build_property_scope(model, state, subject)))
+
+    steps = ((state, after) for state, following in successors.items() for after in following)
+    falls = (is_true_of(name, state) and not is_true_of(name, after) for state, after in steps for name in subjects)
+    parts = list(iter_bottom_components(successors))
     reasons: set[Reason] = set()
-    for part in iter_bottom_components(successors):
+    if any(is_stalled(state, partial(_iter_own_steps, model)) for part in parts for state in part) and any(falls):
+        reasons.add(Reason.STEADY_STATE_BEYOND_BOUNDS)
+    for part in parts:
         if part & cut or not lets_time_pass(model, part):
             reasons.add(Reason.STEADY_STATE_BEYOND_BOUNDS if part & cut else Reason.TIMELOCK)
             continue
         if _can_fail(model, part, EXTERNAL_STEPS):
             reasons.add(Reason.RUNTIME_ERROR)
         for subject in subjects:
-            values = {bool(evaluate(claim.expression, build_property_scope(model, state, subject))) for state in part}
+            values = {is_true_of(subject, state) for state in part}
             if True in values:
                 reasons.add(Reason.FLAPS if False in values else Reason.STABILIZES)
     worst_first = (

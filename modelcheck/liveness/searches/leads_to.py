@@ -259,16 +259,16 @@ def _search_exact_graph(
         edges = copy_edges(states)
         result = replace(result, states=len(states), steps=len(edges.origin))
         earlier_edges = None if faulty_edges is None else _renumber_edges(faulty_edges, states, reached)
-        at_bound = find_blocked_states(states)
-        if has_delay:
-            at_bound |= find_stalled_states(edges, compiled.actions)
         findings = {}
         for subject in _list_subjects(compiled.model, blank.claim):
+            goal, at_bound = evaluate_goal(states, 1, subject), find_blocked_states(states)
+            if has_delay:
+                at_bound |= find_stalled_states(edges, compiled.actions, goal)
             findings[subject] = find_fair_lasso(
                 edges,
                 earlier_edges,
                 premise=evaluate_goal(states, 0, subject),
-                goal=evaluate_goal(states, 1, subject),
+                goal=goal,
                 promises=promises,
                 expanded=np.arange(len(states)) < expanded,
                 forced=forced,

@@ -4,6 +4,9 @@ An old message or a long-running clock may still falsify the condition just afte
 in the *steady states*: the bottom SCCs of the fault-free graph, where every step that is still possible recurs. If the
 condition is both true and false within such an SCC, it flaps forever. If it is true throughout, it stays true.
 
+A step that a full link blocks just waits. If the link cannot be emptied (see `modelcheck.liveness.graphs.full_links`),
+the bound may be all that keeps an SCC steady. The result is then unknown, unless no step falsifies the condition.
+
 A run may be able to avoid the steady states forever. Such runs are a question for `leads_to`, whose fairness
 assumptions constrain the choices.
 
@@ -29,6 +32,7 @@ from oneleader.modelcheck.liveness.counterexamples.lassos import Lasso, RunBuild
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_flapping
 from oneleader.modelcheck.liveness.graphs.arrays import copy_edges_without_inputs, evaluate_goal
 from oneleader.modelcheck.liveness.graphs.fair_scc import BEYOND, Edges, Flags, build_subgraph, compute_components
+from oneleader.modelcheck.liveness.graphs.full_links import find_stalled_states
 from oneleader.modelcheck.liveness.graphs.packed_graph import (
     CompiledModel,
     Graph,
@@ -88,8 +92,11 @@ def _check_natively(task: LivenessTask[StaysResult], compiled: CompiledModel, li
         builder = RunBuilder(task.model, compiled, reached, states, seeds=len(states))
         states.explore(Phase.CALM)
         result = replace(task.blank, states=len(states), bounds=tuple(sorted(states.bounds)))
-        edges = _remove_waiting_steps(copy_edges_without_inputs(states), states.bounds)
+        edges = copy_edges_without_inputs(states)
+        is_stalled = find_stalled_states(edges, compiled.actions)
+        edges = _remove_waiting_steps(edges, states.bounds)
         component, is_steady, is_blocked, time_passes = _classify_components(compiled, edges)
+        is_stalled &= is_steady
         reason = Reason.NO_STEADY_STATE
         for subject in range(len(list_subjects(compiled.model, task.claim))):
             is_true = evaluate_goal(states, 0, subject)
@@ -101,6 +108,8 @@ def _check_natively(task: LivenessTask[StaysResult], compiled: CompiledModel, li
                 return replace(result, reason=Reason.FLAPS, trace=trace)
             if (is_true & is_steady).any():
                 reason = Reason.STABILIZES
+            if is_stalled.any() and (is_true[edges.origin] & ~is_true[edges.target]).any():
+                is_blocked |= is_stalled
         if is_blocked.any():
             reason = Reason.STEADY_STATE_BEYOND_BOUNDS
         elif (is_steady & ~time_passes).any():

@@ -78,6 +78,7 @@ ERRATA = (
         "0.8.0", "A `leads_to`, if a step only sends a message that can have no effect", (LEADS_TO,), _has_messages
     ),
     Erratum("0.8.0", "A `leads_to` in a spec with a `delay`, if a link cannot be emptied", (LEADS_TO,), _has_delay),
+    Erratum("0.8.0", "A `stays` without a quorum, if links can fill up for good", (STAYS,), _has_messages),
     Erratum("0.8.0", "A `recovers` in a spec with an input that takes a `nat`", (RECOVERS, *TABLES), _takes_nat),
     Erratum("0.8.0", "A `leads_to` in a spec that sends or stores a `nat` argument", (LEADS_TO,), _takes_nat),
     Erratum("0.8.0", "A leader that can resume with its token", TABLES),

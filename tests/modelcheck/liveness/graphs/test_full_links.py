@@ -1,10 +1,13 @@
-"""In a spec with a `delay`, a full link is ignored only if its messages can arrive first."""
+"""A full link is ignored only if its messages can arrive first."""
 
 import pytest
 
+from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.results import Reason
+from oneleader.modelcheck.liveness.searches.stabilization import check_stabilization
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.searches.leads_to_support import reason
+from tests.modelcheck.liveness.specs import claim_of, model
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
@@ -29,10 +32,35 @@ leads_to ends: true ~> exists n in node: n.done
 """
 ECHO = """\
 process echo:
-    idle: bool = false
+    odd: bool = false
 message hum() from echo to echo
 on start at echo: send hum() to self
-on hum() from peer: send hum() to self
+on hum() from peer:
+    odd := not odd
+    send hum() to self
+"""
+HUMMING = """\
+message hum()
+on hum() from peer:
+    odd := not odd
+    send hum() to self
+"""
+PING_PONG = """\
+protocol ping_pong
+network: reliable
+process node:
+    lit: bool = false
+    timer t: 1 s
+message ping()
+message pong()
+on start: reset t
+on timeout t:
+    lit := not lit
+    broadcast ping()
+    reset t
+on ping() from peer: send pong() to peer
+on pong() from peer: pass
+stays steady: lit
 """
 DOUBLES_OR_ENDS = """\
 protocol doubles_or_ends
@@ -85,3 +113,40 @@ def test_delivery_that_overfills_its_own_link_does_not_force_a_choice(native):
 def test_full_link_that_is_emptied_is_ignored(native, faults):
     text, fairness = SENDS_OR_ENDS.replace("delay 1 s", "delay 3 s"), "eventually calm, weak recovery"
     assert check(text, "2 nodes, channel <= 1", native, fairness, faults) is Reason.FAIR_RUNS_REACH_GOAL
+
+
+@pytest.mark.parametrize(
+    ("native", "expected"), [(True, Reason.FAIR_COUNTEREXAMPLE), (False, Reason.BOUND_BEFORE_GOAL)]
+)
+def test_other_messages_of_the_blocked_process_do_not_empty_a_full_link(native, expected):
+    text = SENDS_OR_ENDS.replace("    timer t", "    odd: bool = false\n    timer t") + HUMMING
+    text = text.replace("on start: reset t", "on start:\n    reset t\n    send hum() to self")
+    assert check(text, "2 nodes", native, faults="crash up to 1") is expected
+
+
+@pytest.mark.parametrize("native", [True, False])
+def test_unrelated_delivery_does_not_unblock_another(native):
+    text = DOUBLES_OR_ENDS.replace("note()\non start:", "note() from node to node\non start at node:") + ECHO
+    text = text.replace("~> done", "~> exists n in node: n.done")
+    assert check(text, "2 nodes, 1 echo", native) is Reason.BOUND_BEFORE_GOAL
+
+
+def test_lasso_may_send_any_number_of_messages_to_a_crashed_process():
+    text = SENDS_OR_ENDS.replace("    timer t", "    timer slow: 20 s\n    timer t") + "on timeout slow: reset slow\n"
+    text = text.replace("on start: reset t", "on start:\n    reset t\n    reset slow")
+    assert check(text, "2 nodes", True, faults="crash up to 1") is Reason.FAIR_COUNTEREXAMPLE
+
+
+@pytest.mark.parametrize("native", [True, False])
+@pytest.mark.parametrize(
+    ("old", "new", "expected"),
+    [
+        pytest.param("", "", Reason.STEADY_STATE_BEYOND_BOUNDS, id="both directions fill up"),
+        pytest.param("send pong() to peer", "wait", Reason.STEADY_STATE_BEYOND_BOUNDS, id="receiver defers"),
+        pytest.param("send pong() to peer", "pass", Reason.FLAPS, id="links are emptied"),
+        pytest.param("not lit", "true", Reason.STABILIZES, id="condition never becomes false"),
+    ],
+)
+def test_full_links_do_not_make_a_state_steady(old, new, expected, native):
+    of = model(PING_PONG.replace(old, new), "2 nodes")
+    assert check_stabilization(of, claim_of(of, "steady"), Limits(), native=native).reason is expected
