@@ -79,10 +79,13 @@ def test_rejected_report_names_only_its_erratum(name, word, tmp_path):
     assert (status, list_named(output)) == (1, [])
 
 
-def test_report_that_missed_a_bouncing_message_is_rejected(tmp_path):
-    html = (extract(V0_7_0 / "errata.tar.xz") / "mirrored_message.html").read_text(encoding="utf-8")
+@pytest.mark.parametrize(
+    ("name", "words"), [("mirrored_message", "bounces"), ("sends_or_ends", "emptied"), ("ping_pong", "stay full")]
+)
+def test_rejected_report_names_its_erratum_among_others(name, words, tmp_path):
+    html = (extract(V0_7_0 / "errata.tar.xz") / f"{name}.html").read_text(encoding="utf-8")
     status, output = check_report(html, tmp_path)
-    assert (status, any("bounces" in construct for construct in list_named(output))) == (1, True), output
+    assert (status, any(words in construct for construct in list_named(output))) == (1, True), output
 
 
 def test_true_violation_of_stays_holds_although_a_shorter_run_is_found(tmp_path):

@@ -56,7 +56,7 @@ def _has_messages(protocol: Protocol) -> bool:
 
 
 def _has_delay(protocol: Protocol) -> bool:
-    return protocol.clocks is not None and protocol.clocks.delay is not None
+    return protocol.timing is not None and protocol.timing.delay is not None
 
 
 def _has_constants(protocol: Protocol) -> bool:
@@ -78,7 +78,7 @@ ERRATA = (
         "0.8.0", "A `leads_to`, if a step only sends a message that can have no effect", (LEADS_TO,), _has_messages
     ),
     Erratum("0.8.0", "A `leads_to` in a spec with a `delay`, if a link cannot be emptied", (LEADS_TO,), _has_delay),
-    Erratum("0.8.0", "A `stays` without a quorum, if links can fill up for good", (STAYS,), _has_messages),
+    Erratum("0.8.0", "A `stays` without a quorum, if links can stay full permanently", (STAYS,), _has_messages),
     Erratum("0.8.0", "A `recovers` in a spec with an input that takes a `nat`", (RECOVERS, *TABLES), _takes_nat),
     Erratum("0.8.0", "A `leads_to` in a spec that sends or stores a `nat` argument", (LEADS_TO,), _takes_nat),
     Erratum("0.8.0", "A leader that can resume with its token", TABLES),
