@@ -1,14 +1,20 @@
 """A step that only sends dead messages, or messages to a crashed process, still counts for fairness."""
 
+from dataclasses import replace
 from random import Random
 
 import pytest
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
 
+from oneleader.modelcheck.analysis.reductions import DEAD_MESSAGES
+from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.results import Reason
+from oneleader.modelcheck.liveness.searches import leads_to
+from oneleader.modelcheck.semantics.reference import list_successors
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.searches.leads_to_support import reason
+from tests.modelcheck.liveness.specs import claim_of, model, run_leads_to
 from tests.support.profiles import examples
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
@@ -232,6 +238,35 @@ def test_message_to_a_crashed_process_is_an_effect(handlers, expected):
     fairness, faults = f"{APART}, weak timeout, weak action", "crash of sink up to 1"
     row = "1 node, 1 sink"
     assert reason(WITH_SINK + handlers, row, "ends", fairness, True, network="reliable", faults=faults) is expected
+
+
+@pytest.mark.parametrize("guard", ["", " if not odd"], ids=["run cycles", "run stops"])
+def test_replay_inserts_the_steps_that_only_send_to_a_crashed_process(guard):
+    text = WITH_SINK + FAIR_TIMER.replace("flip at node", f"flip at node{guard}")
+    text += "action nudge at node if odd: broadcast note()\n"
+    of = model(text, "1 node, 1 sink", f"{APART}, weak timeout, strong action", "reliable", "crash of sink up to 1")
+    trace = run_leads_to(of, "ends").trace
+    steps = list(trace.steps[: trace.loop])
+    for step in (successor.step for successor in trace.steps[trace.loop :] if not successor.sent):
+        steps.append(next(after for after in list_successors(trace.model, steps[-1].state) if after.step == step))
+    assert len(steps) < len(trace.steps)
+    shorter = replace(trace, steps=tuple(steps), loop=trace.loop if len(steps) > trace.loop else None)
+    assert (shorter.loop is None) == bool(guard)
+    confirm_violation(shorter, claim_of(of, "ends"))  # It raises if the run is unfair.
+
+
+def test_lasso_is_kept_if_the_search_with_dead_messages_is_undecided(monkeypatch):
+    check_natively, retries = leads_to._check_natively, []
+
+    def check_or_give_up(task, *arguments):
+        if DEAD_MESSAGES in task.reductions:
+            return check_natively(task, *arguments)
+        retries.append(task)
+        return replace(task.blank, reason=Reason.BOUND_BEFORE_GOAL)
+
+    monkeypatch.setattr(leads_to, "_check_natively", check_or_give_up)
+    found = run_leads_to(model(SENDS_LIVE_MESSAGE, "1 node", f"{APART}, weak timeout, weak action"), "ends")
+    assert (found.reason, len(retries)) == (Reason.FAIR_COUNTEREXAMPLE, 1)
 
 
 def draw_spec(rng):
