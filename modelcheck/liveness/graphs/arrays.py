@@ -108,4 +108,4 @@ def copy_edges_without_inputs(graph: Graph) -> Edges:
     """Return the edges of the steps that the protocol takes on its own. Raises like `copy_edges`."""
     edges, compiled = copy_edges(graph), graph.compiled
     keep = ~np.isin(edges.action, compiled.list_input_actions(list_inputs(compiled.model.protocol)))
-    return Edges(edges.count, edges.origin[keep], edges.target[keep], edges.action[keep], edges.shifts[keep])
+    return edges.select(keep)

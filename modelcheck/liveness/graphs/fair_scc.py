@@ -52,6 +52,10 @@ class Edges:
     waiting: tuple[Numbers, Numbers] = field(default_factory=lambda: (np.zeros(0, np.uint32), np.zeros(0, np.uint32)))
     """Parallel arrays of the states in which a timeout must wait, and of those timeouts."""
 
+    def select(self, keep: Flags) -> Edges:
+        """Return the graph with only the marked edges, and without waiting timeouts."""
+        return Edges(self.count, self.origin[keep], self.target[keep], self.action[keep], self.shifts[keep])
+
     def waits(self, action: int) -> Numbers:
         """Return the states in which an action must wait."""
         states, actions = self.waiting

@@ -14,9 +14,12 @@ def is_stalled(state: State, list_steps: Callable[[State], Iterable[Successor]],
     for current in waiting:
         steps = [(action_of(successor.step), successor) for successor in list_steps(current)]
         blocked = {action for action, successor in steps if successor.beyond is not None}
-        senders = {action.sender for action, _ in steps if action.sort is ActionKind.DELIVER}
-        if current == state and any(action.process not in senders for action in blocked):
-            return True
+        if current == state:
+            moving = {(action.sender, action.process) for action, _ in steps if action.sort is ActionKind.DELIVER}
+            for action in blocked:
+                used = {(link.sender, link.receiver) for link in state.links if link.sender == action.process}
+                if not used or used - moving:
+                    return True
         if not blocked or current in goal:
             return False
         for action, successor in steps:

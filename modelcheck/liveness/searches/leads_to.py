@@ -263,7 +263,7 @@ def _search_exact_graph(
         for subject in _list_subjects(compiled.model, blank.claim):
             goal, at_bound = evaluate_goal(states, 1, subject), find_blocked_states(states)
             if has_delay:
-                at_bound |= find_stalled_states(edges, compiled.actions, goal)
+                at_bound |= find_stalled_states(states, edges, goal)
             findings[subject] = find_fair_lasso(
                 edges,
                 earlier_edges,

@@ -93,7 +93,7 @@ def _check_natively(task: LivenessTask[StaysResult], compiled: CompiledModel, li
         states.explore(Phase.CALM)
         result = replace(task.blank, states=len(states), bounds=tuple(sorted(states.bounds)))
         edges = copy_edges_without_inputs(states)
-        is_stalled = find_stalled_states(edges, compiled.actions)
+        is_stalled = find_stalled_states(states, edges)
         edges = _remove_waiting_steps(edges, states.bounds)
         component, is_steady, is_blocked, time_passes = _classify_components(compiled, edges)
         is_stalled &= is_steady
@@ -132,7 +132,7 @@ def _remove_waiting_steps(edges: Edges, bounds: frozenset[str]) -> Edges:
     if not all(map(is_channel_bound, bounds)):
         return edges
     keep = edges.target != BEYOND
-    return Edges(edges.count, edges.origin[keep], edges.target[keep], edges.action[keep], edges.shifts[keep])
+    return edges.select(keep)
 
 
 class _ComponentClasses(NamedTuple):

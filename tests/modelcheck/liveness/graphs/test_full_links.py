@@ -45,6 +45,52 @@ on hum() from peer:
     odd := not odd
     send hum() to self
 """
+HUMS_OR_ENDS = """\
+on hum() from peer:
+    choose first in node
+    choose second in node
+    if first == second:
+        done := true
+    else:
+        odd := not odd
+        send hum() to self
+"""
+ENDS_AND_RESENDS = """\
+protocol ends_and_resends
+timed: tick 1 s, delay 3 s
+network: reliable
+process node:
+    done: bool = false
+    timer t: 1 s
+message note()
+on start: reset t
+on timeout t:
+    reset t
+    send note() to self
+on note() from peer:
+    done := true
+    send note() to self
+action quit if done: stop t
+leads_to ends: not done ~> done
+"""
+DEFERS_AT_FIRST = """\
+protocol defers_at_first
+network: reliable
+process node:
+    lit: bool = true
+    ready: bool = false
+    timer t: 1 s
+message ping()
+on start: reset t
+action wake: ready := true
+on timeout t:
+    lit := ready
+    broadcast ping()
+    reset t
+on ping() from peer if not ready: wait
+on ping() from peer: pass
+stays steady: lit
+"""
 PING_PONG = """\
 protocol ping_pong
 network: reliable
@@ -118,8 +164,9 @@ def test_full_link_that_is_emptied_is_ignored(native, faults):
 @pytest.mark.parametrize(
     ("native", "expected"), [(True, Reason.FAIR_COUNTEREXAMPLE), (False, Reason.BOUND_BEFORE_GOAL)]
 )
-def test_other_messages_of_the_blocked_process_do_not_empty_a_full_link(native, expected):
-    text = SENDS_OR_ENDS.replace("    timer t", "    odd: bool = false\n    timer t") + HUMMING
+@pytest.mark.parametrize("humming", [HUMMING, f"message hum()\n{HUMS_OR_ENDS}"], ids=["forever", "may reach the goal"])
+def test_other_messages_of_the_blocked_process_do_not_empty_a_full_link(humming, native, expected):
+    text = SENDS_OR_ENDS.replace("    timer t", "    odd: bool = false\n    timer t") + humming
     text = text.replace("on start: reset t", "on start:\n    reset t\n    send hum() to self")
     assert check(text, "2 nodes", native, faults="crash up to 1") is expected
 
@@ -129,6 +176,21 @@ def test_unrelated_delivery_does_not_unblock_another(native):
     text = DOUBLES_OR_ENDS.replace("note()\non start:", "note() from node to node\non start at node:") + ECHO
     text = text.replace("~> done", "~> exists n in node: n.done")
     assert check(text, "2 nodes, 1 echo", native) is Reason.BOUND_BEFORE_GOAL
+
+
+@pytest.mark.parametrize("native", [True, False])
+def test_step_that_overfills_an_empty_link_does_not_force_a_choice(native):
+    text = SENDS_OR_ENDS.replace("note()\non start:", "note() from node to node\non start at node:")
+    text = text.replace("        send note() to other\n", 9 * "        send note() to other\n")
+    text = text.replace("from peer: done := true", "from peer: pass")
+    echo = ECHO.partition("on hum()")[0].replace("    odd:", "    done: bool = false\n    odd:") + HUMS_OR_ENDS
+    text = text.replace("exists n in node: n.done", "(exists n in node: n.done) or (exists e in echo: e.done)")
+    assert check(text + echo, "2 nodes, 1 echo", native) is Reason.BOUND_BEFORE_GOAL
+
+
+@pytest.mark.parametrize("native", [True, False])
+def test_link_may_stay_full_after_its_message_has_led_to_the_goal(native):
+    assert check(ENDS_AND_RESENDS, "1 node, channel <= 1", native) is Reason.FAIR_RUNS_REACH_GOAL
 
 
 def test_lasso_may_send_any_number_of_messages_to_a_crashed_process():
@@ -150,3 +212,9 @@ def test_lasso_may_send_any_number_of_messages_to_a_crashed_process():
 def test_full_links_do_not_make_a_state_steady(old, new, expected, native):
     of = model(PING_PONG.replace(old, new), "2 nodes")
     assert check_stabilization(of, claim_of(of, "steady"), Limits(), native=native).reason is expected
+
+
+@pytest.mark.parametrize("native", [True, False])
+def test_full_link_before_the_steady_state_is_ignored(native):
+    of = model(DEFERS_AT_FIRST, "2 nodes")
+    assert check_stabilization(of, claim_of(of, "steady"), Limits(), native=native).reason is Reason.STABILIZES
