@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from oneleader.runtime.threads import Leading as Leading
     from oneleader.runtime.transport.tls import TlsFiles as TlsFiles
 
-__version__ = "0.9.0"
+__version__ = "0.10.0"
 
 IMPORT_TIME = time.time()
 """A source file that has changed since this time may differ from the code that is running."""

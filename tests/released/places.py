@@ -18,7 +18,8 @@ V0_5_0 = Path(__file__).parent / "155e2718"
 V0_6_0 = Path(__file__).parent / "86365778"
 V0_7_0 = Path(__file__).parent / "e09938cc"
 V0_8_0 = Path(__file__).parent / "3831fd6d"
-RELEASES = (AB86A01, DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0)
+V0_9_0 = Path(__file__).parent / "0e817070"
+RELEASES = (AB86A01, DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0, V0_9_0)
 
 
 def locate_programs(release):

@@ -13,15 +13,12 @@ import sys
 import tarfile
 import time
 from contextlib import chdir
-from importlib import import_module
 from pathlib import Path
 
-from questions import ANSWERS, describe_interface, keys_of, names_of_metrics, public_names, schema_keys, told
+from questions import keys_of, names_of_metrics, told
 from record_stores import add_client, record_stores
-from today import answer, commands
+from today import answer
 
-import oneleader
-from oneleader import api
 from oneleader.spec.analysis.identity import spec_names
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.typecheck import load
@@ -39,25 +36,6 @@ FILE_COMMANDS = (
     "check watchdog.elect --trace stall.json",
     "report watchdog.elect --out watchdog-report.html",
 )
-JSON_COMMANDS = (
-    *(command for command in ANSWERS if not command.startswith(("recheck", "validate-trace"))),
-    "validate-trace raft.elect ../ab86a01/node1.trace ../ab86a01/node2.trace ../ab86a01/node3.trace --json",
-    "validate-trace raft.elect --logs logs/raft.toml logs/a.log logs/b.log logs/c.log --json",
-    "validate-trace raft.elect --logs logs/raft.toml logs/a.log logs/fixed.log logs/c.log --json",
-    "prove raft.elect --json --sizes 2",
-    "recheck ../ab86a01/certificate eldest.elect --json",
-    "mutate eldest.elect --json",
-    "diff raft.elect vote_forgotten.elect --json --within '2 nodes, term <= 1'",
-    "upgrade raft.elect production.elect --json --within '2 nodes, term <= 1'",
-    "refines production_members --json --sizes 2",
-    "lease redis --json --ttl 3s",
-    "lease kubernetes --json",
-    "check restless.elect --json",
-    "check sluggish.elect --json",
-    "compare raft.elect --json --zones 1,1,1 --bounds 'term <= 1' --trials 2 --samples 10 --time 100",
-)
-RUNTIME_MODULES = ("at_work", "config", "fencing", "metrics", "node", "term", "threads")
-"""The modules that the release's documentation names."""
 HTTP_PORTS = {"node1": 7201, "node2": 7202, "node3": 7203}
 
 
@@ -157,12 +135,6 @@ def compress_large_files():
         report.unlink()
 
 
-def record_answer(command):
-    status, output = answer(command)
-    print(status, command)
-    return {"status": status, "keys": keys_of(json.loads(output))}
-
-
 def save(name, recording):
     Path(f"{name}.json").write_text(json.dumps(recording, indent=1) + "\n", encoding="utf-8")
 
@@ -171,6 +143,12 @@ def record_files(checkout):
     for command in FILE_COMMANDS:
         print(answer(command)[0], command)
     compress_large_files()
+
+
+def move_into(archive, paths):
+    for path in sorted(paths):
+        archive.add(path)
+        path.unlink()
 
 
 def record_nodes(checkout):
@@ -183,49 +161,19 @@ def record_nodes(checkout):
     # The wheels and the client each hold a copy of the runtime, which a shared archive stores only once.
     with tarfile.open("programs.tar.xz", "w:xz") as archive:
         add_client(archive, checkout)
-        for path in sorted([*Path().glob("*.whl"), *Path().glob("*/node?.*")]):
-            archive.add(path)
-            path.unlink()
+        move_into(archive, Path().glob("*.whl"))
+    with tarfile.open("nodes.tar.xz", "w:xz") as archive:
+        move_into(archive, Path().glob("*/node?.*"))
 
 
-def record_answers(checkout):
-    """Record the answers that differ from every earlier recording."""
-    paths = [path for path in Path.cwd().parent.glob("*/answers.json") if path.parent != Path.cwd()]
-    earlier = [json.loads(path.read_text(encoding="utf-8")) for path in paths]
-    answers = {command: record_answer(command) for command in JSON_COMMANDS}
-    save("answers", {key: value for key, value in answers.items() if all(old.get(key) != value for old in earlier)})
-
-
-def list_modules(checkout):
-    command = ["git", "ls-files", *(f"{package}/*.py" for package in ("oneleader", *oneleader.CORE_PACKAGES))]
-    paths = subprocess.check_output(command, cwd=checkout, text=True).splitlines()
-    names = (f"oneleader/{path.removeprefix('oneleader/')}".removesuffix(".py") for path in paths)
-    return sorted(name.removesuffix("/__init__").replace("/", ".") for name in names if "__main__" not in name)
-
-
-def record_names(checkout):
-    schemas = sorted(checkout.glob("docs/**/*.schema.json"))
-    save("modules", list_modules(checkout))
-    save("commands", commands())
-    save("schemas", {path.name: schema_keys(json.loads(path.read_text(encoding="utf-8"))) for path in schemas})
+def record_identities(checkout):
     save("identities", {name: spec_names(load(path)[0])[0] for name, path in sorted(list_builtin_specs().items())})
-    save("runtime_names", {name: public_names(import_module(f"oneleader.runtime.{name}")) for name in RUNTIME_MODULES})
-    exports = {oneleader: oneleader._EXPORTS, api: api.__all__}
-    save(
-        "api",
-        {
-            f"{module.__name__}.{name}": describe_interface(getattr(module, name))
-            for module, names in exports.items()
-            for name in names
-        },
-    )
 
 
 STEPS = {
     "files": record_files,
     "nodes": record_nodes,
-    "answers": record_answers,
-    "names": record_names,
+    "identities": record_identities,
     "stores": record_stores,
 }
 
