@@ -4,13 +4,9 @@ This module exports the API for electing a leader in an application. Each name i
 application does not load the checker, whose API is in `oneleader.api`."""
 
 import importlib
-import sys
 import time
 from pathlib import Path
 from typing import TYPE_CHECKING
-
-from oneleader.moved_modules import MOVED_MODULES
-from oneleader.redirects import MovedModuleImporter
 
 if TYPE_CHECKING:
     from oneleader.generated.production import AsyncElection as AsyncElection
@@ -69,8 +65,6 @@ CORE_PACKAGES = ("spec", "modelcheck", "codegen", "generated", "runtime")
 _repository = Path(__file__).parent.parent
 if (_repository / "pyproject.toml").is_file() and (_repository / "spec" / "protocol.py").is_file():
     __path__.append(str(_repository))
-
-sys.meta_path.insert(0, MovedModuleImporter(__name__, MOVED_MODULES))
 
 if not TYPE_CHECKING:  # A visible `__getattr__` would make type checkers accept misspelled names.
 

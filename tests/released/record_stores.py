@@ -26,8 +26,6 @@ COMMANDS = (
 )
 CLIENT_SOURCES = (
     "oneleader/__init__.py",
-    "oneleader/moved_modules.py",
-    "oneleader/redirects.py",
     "oneleader/locks",
     "runtime",
     "generated",

@@ -98,12 +98,6 @@ def test_refuted_spec_and_refused_lock_fail_as_they_did(tmp_path):
     assert json.loads(output) == read_recording("failures", V0_5_0)
 
 
-def test_script_that_calls_the_checker_still_runs():
-    command = [sys.executable, "checker_script.py", "vote_forgotten.elect"]
-    output = subprocess.check_output(command, cwd=DEBF372C, timeout=PATIENCE)
-    assert json.loads(output) == read_recording("checker_script")
-
-
 @with_each_release
 @pytest.mark.parametrize(("spec", "trace"), [("vote_forgotten", "safety"), ("duty", "lasso"), ("shift", "timed")])
 def test_saved_counterexample_replays(spec, trace, release):
