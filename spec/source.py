@@ -1,13 +1,41 @@
-"""The source text of a spec, and locations within it."""
+"""The text of a spec or another input file, and locations within it."""
 
 from __future__ import annotations
 
+import errno
 import hashlib
 import re
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
+from pathlib import Path
 
 from oneleader.spec.immutable import immutable
+
+MAX_FILE_BYTES = 100_000_000
+"""The maximum size of an input file. Anything larger is not hand-written, and may be an endless device."""
+NOT_UTF8 = "the file is not valid UTF-8; save it as UTF-8"
+
+
+class TextDecodeError(ValueError):
+    """A file is not UTF-8. The message names the file."""
+
+
+def read_text(path: Path) -> str:
+    """Read a text file. Raise `TextDecodeError`, or `OSError` if it is unreadable or too large."""
+    with path.open("rb") as file:
+        content = file.read(MAX_FILE_BYTES + 1)
+    if len(content) > MAX_FILE_BYTES:
+        raise OSError(errno.EFBIG, f"the file is too large; the limit is {MAX_FILE_BYTES:,} bytes", str(path))
+    return decode_text(content, str(path))
+
+
+def decode_text(content: bytes, name: str) -> str:
+    """Decode the file called `name`, without its byte order mark and with LF line endings."""
+    if b"\0" not in content:  # ASCII in UTF-16 is valid UTF-8, with a NUL beside each character.
+        with suppress(UnicodeDecodeError):
+            return re.sub(r"\r\n?", "\n", content.decode("utf-8-sig"))
+    raise TextDecodeError(f"{name}: {NOT_UTF8}")
 
 
 @dataclass(frozen=True, slots=True, order=True)

@@ -21,7 +21,7 @@ from oneleader.spec.analysis.identity import identity, spec_names
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.text_file import TextDecodeError, decode_text
+from oneleader.spec.source import NOT_UTF8
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -232,7 +232,9 @@ _SAVED = re.compile(rb'\W*"format"\s*:\s*"oneleader-trace"')
 def _parse_history(file: str, text: bytes, specs: Specs) -> tuple[Header, History]:
     if _SAVED.match(text):
         raise InvalidTraceError(file, 1, "this is a saved counterexample; use `oneleader replay` for it")
-    lines = text.split(b"\n")
+    lines = text.splitlines()
+    if lines and b"\0" in lines[0]:
+        raise InvalidTraceError(file, 1, NOT_UTF8)
     if not text.isascii():
         lines = [_check_utf8(file, number, line) for number, line in enumerate(lines, 1)]
     while lines and not lines[-1].strip():
@@ -279,10 +281,10 @@ def _check_utf8(file: str, number: int, line: bytes) -> bytes:
     may end in the middle of a character.
     """
     try:
-        decode_text(line, file)
-    except TextDecodeError as error:
+        line.decode()
+    except UnicodeDecodeError:
         if _is_complete_json(line):
-            raise InvalidTraceError(file, number, f"column {error.column}: {error.reason}") from None
+            raise InvalidTraceError(file, number, NOT_UTF8) from None
     return line.removeprefix(BOM_UTF8)
 
 

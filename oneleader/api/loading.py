@@ -12,8 +12,7 @@ from oneleader.spec.builtin import locate_spec, suggest_spec_names
 from oneleader.spec.diagnostics import Diagnostic
 from oneleader.spec.parsing.parser import read_spec_text
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.source import Source
-from oneleader.spec.text_file import TextDecodeError
+from oneleader.spec.source import Source, TextDecodeError
 from oneleader.spec.typechecking import typecheck
 
 

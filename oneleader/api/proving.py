@@ -66,8 +66,7 @@ from oneleader.modelcheck.source_check.background import check_source
 from oneleader.modelcheck.source_check.pending import check_source_beside
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.source import Source
-from oneleader.spec.text_file import TextDecodeError, read_text
+from oneleader.spec.source import Source, TextDecodeError, read_text
 from oneleader.spec.typechecking.overrides import parse_faults, parse_network
 
 SHOW_PROOF_AFTER_SECONDS = 2.0

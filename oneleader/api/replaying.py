@@ -20,8 +20,7 @@ from oneleader.modelcheck.scenario.parsing import is_scenario, parse_scenario
 from oneleader.modelcheck.scenario.play import play_scenario
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.source import Source
-from oneleader.spec.text_file import TextDecodeError, read_text
+from oneleader.spec.source import Source, TextDecodeError, read_text
 
 EXIT_STATUS = {
     ReplayAnswer.PASSES: 0,

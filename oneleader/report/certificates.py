@@ -40,8 +40,7 @@ from oneleader.report.collect import CertificateArchive, Certify, ProverResult, 
 from oneleader.report.model import StepDuration
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.source import Source
-from oneleader.spec.text_file import read_text
+from oneleader.spec.source import Source, read_text
 from oneleader.spec.typechecking.typecheck import check
 
 DEFAULT_OPTIONS = ProofOptions.within_cpu(REQUESTED_PROOF_SECONDS)

@@ -10,8 +10,7 @@ from typing import Literal, NamedTuple
 
 from oneleader.report.model import Baseline, ChangesSection, DiffLine
 from oneleader.spec.builtin import PROTOCOLS, list_builtin_specs
-from oneleader.spec.source import Source
-from oneleader.spec.text_file import read_text
+from oneleader.spec.source import Source, read_text
 
 MIN_SIMILARITY = 0.6
 """The fraction that two specs or two handlers must share for one to count as a copy of the other."""

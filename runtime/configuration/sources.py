@@ -14,7 +14,6 @@ from typing import Any
 import msgspec
 from msgspec import inspect
 
-from oneleader.runtime.base.text_file import TextDecodeError, read_text
 from oneleader.runtime.configuration.errors import ConfigError
 
 ConfigSource = str | os.PathLike[str] | Mapping[str, Any] | None
@@ -25,13 +24,16 @@ OTHER_VARIABLES = ("CACHE", "CC", "COMPLETE", "COPY", "REUSE", "SERVER", "SLOT",
 """The variables that have the prefix, but are not settings of a node."""
 LISTED_TABLE = "members"
 """The table that one variable sets. Each entry of another has its own variable, such as `ONELEADER_TIMERS_ELECTION`."""
+MAX_CHARACTERS = 10_000_000
+"""The maximum length of a file. Anything longer is no configuration, and may be an endless device."""
 BOOLEANS = {"true": True, "false": False, "1": True, "0": False}
 
 
 def read_toml(path: Path) -> dict[str, Any]:
     """Return the keys of a TOML file, or raise `ConfigError`."""
     try:
-        text = read_text(path)
+        with path.open(encoding="utf-8-sig") as file:
+            text = file.read(MAX_CHARACTERS + 1)
     except OSError as problem:
         if url := re.match(r"([a-z][a-z0-9+]+):/", str(path)):  # Only the scheme is shown, because of passwords.
             raise ConfigError(
@@ -39,8 +41,12 @@ def read_toml(path: Path) -> dict[str, Any]:
                 "oneleader.Lock(URL, NAME) or `oneleader run URL`"
             ) from None
         raise ConfigError(f"{path}: {problem.strerror or problem}") from None
-    except TextDecodeError as problem:
-        raise ConfigError(str(problem)) from None
+    except UnicodeDecodeError:
+        text = None
+    if text is not None and len(text) > MAX_CHARACTERS:
+        raise ConfigError(f"{path}: the file is too large; the limit is {MAX_CHARACTERS:,} characters")
+    if text is None or "\0" in text:  # ASCII in UTF-16 is valid UTF-8, with a NUL beside each character.
+        raise ConfigError(f"{path}: the file is not valid UTF-8; save it as UTF-8")
     try:
         return tomllib.loads(text)
     except (ValueError, RecursionError) as problem:  # also covers huge numbers and very deep nesting

@@ -11,7 +11,6 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Self
 
-from oneleader.runtime.base.text_file import TextDecodeError, read_text
 from oneleader.runtime.coordination.common.tls import context_for, get_redis_context
 from oneleader.runtime.coordination.drivers.redis_server import Endpoint
 from oneleader.runtime.coordination.service import LockService, UnavailableError
@@ -23,6 +22,7 @@ from oneleader.runtime.transport.tls import TlsFiles, TlsFilesError
 __all__ = ["CoordinationUrlError", "service_at"]
 
 _parse_address_cached = functools.lru_cache(maxsize=64)(parse_address)
+MAX_SECRET_CHARACTERS = 1_000_000
 
 
 @dataclass(frozen=True)
@@ -181,15 +181,18 @@ def _secret_reader(option: str, file: Path, *, is_token: bool) -> Callable[[], s
 
     def read() -> str:
         try:
-            text = read_text(file).rstrip("\n")
+            with file.open(encoding="utf-8-sig") as opened:
+                text = opened.read(MAX_SECRET_CHARACTERS + 1)
         except OSError as problem:
             raise CoordinationUrlError(f"{option}: {file}: {problem.strerror or problem}") from None
-        except TextDecodeError:
+        except UnicodeDecodeError:
             text = ""  # the error would reveal part of the secret
-        text = text.strip() if is_token else text
+        if len(text) > MAX_SECRET_CHARACTERS:
+            raise CoordinationUrlError(f"{option}: {file}: the file is too large for a secret")
+        text = text.strip() if is_token else text.rstrip("\n")
         if not text or not text.isprintable() or (is_token and not text.isascii()):
             kind = "a token on one line of printable ASCII" if is_token else "a password on one line of text"
-            raise CoordinationUrlError(f"{option}: {file}: expected {kind}")
+            raise CoordinationUrlError(f"{option}: {file}: expected {kind}, saved as UTF-8")
         return text
 
     def read_later() -> str:

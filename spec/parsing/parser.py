@@ -38,9 +38,8 @@ from oneleader.spec.parsing.parse_failure import Failure, span_of
 from oneleader.spec.parsing.syntax_errors import explain, is_misplaced_statement, without_line
 from oneleader.spec.parsing.tokens import ITEM_WORDS, list_code_tokens, scan
 from oneleader.spec.parsing.tree import Builder
-from oneleader.spec.source import Source, Span
+from oneleader.spec.source import Source, Span, decode_text
 from oneleader.spec.syntax import Comment, File, Item
-from oneleader.spec.text_file import decode_text
 
 MAXIMUM_LENGTH = 200_000
 """The maximum length of a spec in characters. Longer specs would take too long to parse."""

@@ -22,7 +22,7 @@ from oneleader.modelcheck.trace_validation.trace_file import InvalidTraceError, 
 from oneleader.modelcheck.trace_validation.validate import validate
 from oneleader.runtime.config import ConfigError, read_config, settings_of
 from oneleader.sizing.trials.distributions import DistributionError, read_round_trips
-from oneleader.spec.text_file import TextDecodeError, read_text, to_utf8
+from oneleader.spec.source import TextDecodeError, read_text
 from tests.modelcheck.behaviours import forgetful_trace
 from tests.modelcheck.trace_validation.runs import RAFT, simulated
 from tests.paths import ROOT
@@ -40,7 +40,7 @@ READERS: dict[str, Callable[[Path], object]] = {
     "configuration": lambda path: settings_of(read_config(path), {"node": PROCESS}),
     "round trips": lambda path: read_round_trips(path, "--round-trips"),
     "saved run": lambda path: replay(read_trace(read_text(path), SAVED.model.protocol)),
-    "recorded run": lambda path: validate(RAFT, read_traces([("a", to_utf8(path.read_bytes(), "a"))], RAFT)),
+    "recorded run": lambda path: validate(RAFT, read_traces([("a", path.read_bytes())], RAFT)),
     "certificate": lambda path: read_manifest(path.parent),
 }
 REFUSALS = (
@@ -52,7 +52,7 @@ REFUSALS = (
     ReplayError,
     TraceError,
 )
-FORMS = [("utf-8", b""), ("utf-8", codecs.BOM_UTF8), ("utf-16-le", codecs.BOM_UTF16_LE)]
+FORMS = [("utf-8", b""), ("utf-8", codecs.BOM_UTF8)]
 ODD = [
     "",
     "0",

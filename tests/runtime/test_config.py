@@ -43,16 +43,18 @@ def test_valid_config_is_parsed(tmp_path: Path) -> None:
     assert settings.warnings == ()
 
 
-def test_config_accepts_bom_and_utf16_and_rejects_other_encodings(tmp_path: Path) -> None:
+def test_config_accepts_bom_and_rejects_other_encodings(tmp_path: Path) -> None:
     path = tmp_path / "node.toml"
     path.write_text(GOOD, encoding="utf-8")
     expected = read_config(path)
-    for encoding in ("utf-8-sig", "utf-16"):
-        path.write_text(GOOD, encoding=encoding, newline="\r\n")
-        assert read_config(path) == expected
-    path.write_bytes(GOOD.replace("orders", "caf\u00e9").encode("latin-1"))
-    with pytest.raises(ConfigError, match=r"node.toml:2:15: the file is not valid UTF-8: .* save the file as UTF-8"):
-        read_config(path)
+    path.write_text(GOOD, encoding="utf-8-sig", newline="\r\n")
+    assert read_config(path) == expected
+    for encoding in ("latin-1", "utf-16", "utf-16-le"):
+        path.write_text(GOOD + "# caf\u00e9" * (encoding == "latin-1"), encoding=encoding)
+        with pytest.raises(ConfigError, match=r"node.toml: the file is not valid UTF-8; save it as UTF-8"):
+            read_config(path)
+    with pytest.raises(ConfigError, match="too large"):
+        read_config(Path("/dev/zero"))
 
 
 @pytest.mark.parametrize(

@@ -25,8 +25,7 @@ from oneleader.spec.parsing.tokens import (
     STATEMENT_WORDS,
     TYPE_WORDS,
 )
-from oneleader.spec.source import Source
-from oneleader.spec.text_file import TextDecodeError, decode_text, read_text
+from oneleader.spec.source import Source, TextDecodeError, decode_text, read_text
 from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.explorer.saved_page import render_saved_page
 from oneleader.tools.explorer.schema import Run

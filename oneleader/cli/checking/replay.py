@@ -41,7 +41,7 @@ from oneleader.modelcheck.traces.describe import describe_trace
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.analysis.time_assumptions import describe_timing
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.text_file import read_text
+from oneleader.spec.source import read_text
 
 PATIENCE_SECONDS = 1.0
 """How long a user at a terminal waits for the chart together with its explanation."""

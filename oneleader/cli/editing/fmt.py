@@ -14,8 +14,7 @@ from oneleader.cli.output.console import exit_on_error, write_bytes
 from oneleader.cli.shared.batch import expand_specs, most_severe, print_summary
 from oneleader.spec.formatting.format import format_source
 from oneleader.spec.parsing.parser import read_spec_bytes
-from oneleader.spec.source import Source
-from oneleader.spec.text_file import decode_text
+from oneleader.spec.source import Source, decode_text
 
 UNCHANGED, REWRITTEN, UNFORMATTED, ERROR = "unchanged", "rewritten", "needs formatting", "error"
 EXIT_STATUS = {UNCHANGED: 0, REWRITTEN: 0, UNFORMATTED: 1, ERROR: 2}

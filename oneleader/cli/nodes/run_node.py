@@ -23,7 +23,7 @@ from oneleader.runtime.supervision.process_inheritance import read_environment
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.cache import list_oldest, writable_cache
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.text_file import TextDecodeError, read_text
+from oneleader.spec.source import TextDecodeError, read_text
 
 DEFAULT = "production"
 PACKAGE = "elector"

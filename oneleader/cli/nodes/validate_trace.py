@@ -28,7 +28,6 @@ from oneleader.modelcheck.trace_validation.validate import ValidationResult, val
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster, build_unchecked_cluster
 from oneleader.spec.analysis.upgrade import IncompatibleSpecsError, parse_initializers
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.text_file import to_utf8
 
 MAX_NAMED_FILES = 3
 """The maximum number of trace files to name in the output. Beyond it, only their count is printed."""
@@ -49,7 +48,7 @@ def run(request: ValidateTraceOptions) -> None:
     texts = []
     for path in request.traces:
         with exit_on_error(str(path)):
-            texts.append((str(path), to_utf8(path.read_bytes(), str(path))))
+            texts.append((str(path), path.read_bytes()))
     gc.disable()  # everything read stays alive until the end, and collection would take a fifth of the time
     try:
         recorded = read_traces(texts, protocol, None if mixed is None else mixed.succession.old)

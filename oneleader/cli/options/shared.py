@@ -12,7 +12,7 @@ from click.shell_completion import CompletionItem
 from oneleader.cli.options.builder import Argument, Completer, Option
 from oneleader.cli.output.formats import TRACES
 from oneleader.spec.builtin import list_builtin_specs, locate_spec
-from oneleader.spec.text_file import TextDecodeError, read_text
+from oneleader.spec.source import TextDecodeError, read_text
 
 
 def complete_files(_: Sequence[str], incomplete: str) -> Iterator[CompletionItem]:

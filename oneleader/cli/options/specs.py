@@ -62,7 +62,7 @@ class ShowOptions:
 class FmtOptions:
     """Format specs.
 
-    Comments, the encoding and the line endings are preserved.
+    Comments, a byte order mark and the line endings are preserved.
 
     Examples:
       oneleader fmt my.elect

@@ -8,11 +8,10 @@ import re
 import stat
 import sys
 import tempfile
+from codecs import BOM_UTF8
 from contextlib import suppress
 from io import FileIO
 from pathlib import Path
-
-from oneleader.spec.text_file import detect_encoding
 
 READ_ONLY_DIRECTORY_ERRORS = (errno.EACCES, errno.EPERM, errno.EROFS, errno.EBUSY)
 """Errors meaning that a file may be writable but not replaceable: its directory is protected, or it is a mount point.
@@ -106,7 +105,7 @@ def _set_content(file: FileIO, content: bytes) -> None:
 
 
 def encode_like(before: bytes, text: str) -> bytes:
-    """Encode `text` with the encoding, byte order mark and first line ending of the file content `before`."""
-    bom, encoding = detect_encoding(before)
-    line_end = re.search(r"\r\n?|\n", before[len(bom) :].decode(encoding))
-    return bom + text.replace("\n", line_end[0] if line_end else "\n").encode(encoding)
+    """Encode `text` with the byte order mark and the first line ending of the file content `before`."""
+    line_end = re.search(rb"\r\n?|\n", before)
+    bom = BOM_UTF8 if before.startswith(BOM_UTF8) else b""
+    return bom + text.encode().replace(b"\n", line_end[0] if line_end else b"\n")

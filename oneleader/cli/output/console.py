@@ -31,8 +31,7 @@ from oneleader.spec.control_characters import replace_controls
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.formatting.render import render, render_rich, sanitize_line
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.source import Source
-from oneleader.spec.text_file import TextDecodeError
+from oneleader.spec.source import Source, TextDecodeError
 
 EXIT_INTERRUPTED = 130
 MIN_COLUMNS = 60

@@ -15,7 +15,7 @@ from oneleader.cli.output.console import print_prose, write
 from oneleader.modelcheck.proof.trusted.clauses import USER_CLAUSES_HEADING, format_clause_prefix
 from oneleader.modelcheck.render.layout import count
 from oneleader.spec.cache import cache_directory, list_oldest
-from oneleader.spec.text_file import TextDecodeError, read_text
+from oneleader.spec.source import TextDecodeError, read_text
 
 DIRECTORY = "clauses"
 MAX_FILES = 200

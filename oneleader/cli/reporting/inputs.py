@@ -14,8 +14,7 @@ from oneleader.report.notes import split_paragraphs
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.source import Source
-from oneleader.spec.text_file import read_text
+from oneleader.spec.source import Source, read_text
 
 
 def read_without_directory(spec: Path) -> Protocol:

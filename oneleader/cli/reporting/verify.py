@@ -60,8 +60,7 @@ from oneleader.spec.builtin import name_spec
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.formatting.render import sanitize_line
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.source import Source
-from oneleader.spec.text_file import read_text
+from oneleader.spec.source import Source, read_text
 from oneleader.spec.typechecking.typecheck import check
 
 WRONG, OPEN = 1, 3

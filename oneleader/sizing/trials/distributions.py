@@ -18,7 +18,7 @@ from typing import assert_never
 
 from oneleader.runtime.configuration.durations import DURATION_PATTERN, parse_duration
 from oneleader.spec.immutable import immutable
-from oneleader.spec.text_file import TextDecodeError, read_text
+from oneleader.spec.source import TextDecodeError, read_text
 
 _STANDARD = NormalDist()
 _NUMBER = r"([0-9]{1,12}(?:\.[0-9]+)?)"

@@ -11,7 +11,6 @@ from lsprotocol import types
 
 from oneleader.spec.diagnostics import Diagnostic
 from oneleader.spec.immutable import immutable
-from oneleader.spec.text_file import with_newlines
 from oneleader.tools.lsp.check_results import extract_findings
 from oneleader.tools.lsp.completion import Proposal, complete
 from oneleader.tools.lsp.diagnostics import collect_diagnostics
@@ -60,7 +59,7 @@ class Document:
 
     @property
     def reading(self) -> Analysis:
-        return read(with_newlines(self.text))
+        return read(self.text.replace("\r\n", "\n").replace("\r", "\n"))
 
     @property
     def positions(self) -> Positions:

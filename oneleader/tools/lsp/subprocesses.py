@@ -18,7 +18,7 @@ import msgspec
 from oneleader.modelcheck.render.verdict_schema import VerdictFile
 from oneleader.modelcheck.search.verdict import BAD_INPUT, EXIT_STATUS
 from oneleader.spec.immutable import immutable
-from oneleader.spec.text_file import TextDecodeError, read_text
+from oneleader.spec.source import TextDecodeError, read_text
 
 KILL_AFTER_SECONDS = 5.0
 """The seconds that a cancelled subprocess has to exit before it is killed."""

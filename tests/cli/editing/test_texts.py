@@ -39,8 +39,8 @@ def test_fmt_check_passes_builtin_specs() -> None:
     assert dict(line.rsplit(maxsplit=1) for line in done.stdout.splitlines()) == dict.fromkeys(specs, "unchanged")
 
 
-@pytest.mark.parametrize("form", [("", "utf-8", "\n"), ("\ufeff", "utf-8", "\r\n"), ("\ufeff", "utf-16-le", "\r\n")])
-def test_fmt_preserves_encoding_bom_and_line_endings(tmp_path: Path, form: tuple[str, str, str]) -> None:
+@pytest.mark.parametrize("form", [("", "utf-8", "\n"), ("\ufeff", "utf-8", "\r\n")])
+def test_fmt_preserves_bom_and_line_endings(tmp_path: Path, form: tuple[str, str, str]) -> None:
     mark, encoding, line_end = form
     file = tmp_path / "a.elect"
     file.write_bytes(f"{mark}protocol  a{line_end}{line_end}".encode(encoding))
@@ -63,7 +63,7 @@ def test_fmt_skips_invalid_files_and_formats_the_rest(tmp_path: Path) -> None:
     (tmp_path / "right.elect").write_text("protocol  a\n", encoding="utf-8")
     done = run_cli("fmt", "wrong.elect", "no_text.elect", "missing.elect", "right.elect", cwd=tmp_path)
     assert done.returncode == BAD_INPUT
-    assert "oneleader: no_text.elect:2:6: the file is not valid UTF-8" in done.stderr
+    assert "oneleader: no_text.elect: the file is not valid UTF-8" in done.stderr
     assert "oneleader: missing.elect: No such file" in done.stderr
     assert "error[E0101]: `:` is missing\n --> wrong.elect:2:9\n" in done.stderr
     assert "Traceback" not in done.stderr

@@ -431,8 +431,11 @@ def test_invalid_utf8_is_rejected_unless_truncated(files: Files) -> None:
     lines = files[file].splitlines(keepends=True)
     for number in (1, 5, len(lines)):
         spoiled = lines[number - 1].replace(b'{"', b'{"\xe9', 1)
-        with pytest.raises(InvalidTraceError, match=f"^{file}:{number}: column 3: the file is not valid UTF-8"):
+        with pytest.raises(InvalidTraceError, match=f"^{file}:{number}: the file is not valid UTF-8"):
             validate_files({**files, file: b"".join([*lines[: number - 1], spoiled, *lines[number:]])})
+    for encoding in ("utf-16", "utf-16-le"):
+        with pytest.raises(InvalidTraceError, match=f"^{file}:1: the file is not valid UTF-8"):
+            validate_files({**files, file: files[file].decode().encode(encoding)})
     found = validate_files({**files, file: files[file] + b'{"step":"\xc3'})
     assert [(place.file, place.line) for place in found.cut] == [(file, len(lines) + 1)]
 

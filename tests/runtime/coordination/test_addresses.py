@@ -92,7 +92,7 @@ def test_user_without_password_is_rejected() -> None:
         service_at("etcd://127.0.0.1:1/orders?user=me", "client1.test", 1.0, None)
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
 def test_token_file_with_crlf_is_accepted_in_each_encoding(encoding: str, tmp_path: Path) -> None:
     file = tmp_path / "token"
     file.write_text("secret\r\n", encoding=encoding)

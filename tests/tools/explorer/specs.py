@@ -1,7 +1,7 @@
 """Settings of shipped specs, as the page has them."""
 
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.text_file import read_text
+from oneleader.spec.source import read_text
 from oneleader.tools.explorer.settings import Settings
 
 

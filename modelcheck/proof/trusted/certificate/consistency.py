@@ -36,8 +36,7 @@ from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
 from oneleader.spec.parsing.parser import parse
 from oneleader.spec.protocol import NO_ERRORS_SUFFIX, PropertyKind, Protocol
-from oneleader.spec.source import Source
-from oneleader.spec.text_file import TextDecodeError, read_text
+from oneleader.spec.source import Source, TextDecodeError, read_text
 from oneleader.spec.traversal import renumber_locals
 from oneleader.spec.typechecking.typecheck import check
 

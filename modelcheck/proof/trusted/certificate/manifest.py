@@ -27,7 +27,7 @@ from oneleader.modelcheck.proof.trusted.scope import (
 from oneleader.modelcheck.proof.trusted.statements import format_fault_kinds
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
-from oneleader.spec.text_file import TextDecodeError, read_text
+from oneleader.spec.source import TextDecodeError, read_text
 
 FIELDS_ADDED = {
     "recovery": 3,

@@ -39,7 +39,7 @@ from oneleader.modelcheck.proof.trusted.solving.size_problem import render_oblig
 from oneleader.spec.analysis.constants import find_constant_quorum
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.text_file import TextDecodeError, read_text
+from oneleader.spec.source import TextDecodeError, read_text
 
 TRIAL_SECONDS = 1.0
 """The time limit for a query on whose answer the verdict does not depend."""
