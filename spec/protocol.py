@@ -1072,8 +1072,6 @@ class Protocol:
     """The original protocol, if this one was derived from it by adding clocks."""
     refines: Refines | None = None
     assumptions: tuple[Assumption, ...] = ()
-    has_early_argument_bounds: bool = field(default=False, repr=False)
-    """Whether arguments get the lower bounds that releases up to 0.7.0 inferred, and that their reports state."""
 
     @property
     def title(self) -> str:

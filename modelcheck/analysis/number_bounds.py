@@ -129,7 +129,7 @@ def _infer_with_definitions(
     infer = partial(_infer_ranges, protocol, sizes, bounds, thresholds)
     stated = {(bound.kind, bound.variable) for bound in bounds}
     parameters = {place: item for place, item in find_nat_parameters(protocol).items() if place not in stated}
-    if not parameters or protocol.has_early_argument_bounds:
+    if not parameters:
         return infer(floors)
     ranges, inlined = infer({**dict.fromkeys(parameters, 0), **floors}), inline_all_definitions(protocol)
     raised = dict(floors)

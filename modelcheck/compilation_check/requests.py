@@ -144,13 +144,13 @@ def request_stays_check(
     require_check(f"stays {key} {budget}", check, run, is_long=budget >= MIN_FORKED_STEPS)
 
 
-def request_constants_check(models: Sequence[Model], run: RunContext, *, merges_orders: bool) -> None:
+def request_constants_check(models: Sequence[Model], run: RunContext) -> None:
     """Request the check that the models of a `check` cover all values of the constants. Raises like `request_check`."""
 
     def check(group: Sequence[Model]) -> None:
         first = group[0]
         try:
-            compare_assignments(group, find_thresholds(first.protocol, first.caps) if merges_orders else {}, budget)
+            compare_assignments(group, find_thresholds(first.protocol, first.caps), budget)
         except DifferenceError as difference:
             raise report_difference(first, difference, "the choice of constants", "--given NAME=VALUES") from None
 

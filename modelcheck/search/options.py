@@ -14,7 +14,6 @@ from oneleader.modelcheck.base.budgets import (
     POR_THRESHOLD_STATES,
     RECOVERY_BUDGET_STATES,
     SHORTENING_WORDS,
-    SMALL_SIZE,
 )
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
@@ -106,10 +105,6 @@ class Options:
     """An alternative to the search for `recovers` properties."""
     recovery_budget: int = 0
     """If this is not 0, a `recovers` whose search needs a graph with more states is tested on random states instead."""
-    min_tested_size: int = SMALL_SIZE + 1
-    """The number of processes of one type from which `recovery_budget` applies. A test can miss a rare dead end."""
-    merges_orders: bool = True
-    """Whether constants that are only compared get one assignment for each order, instead of all."""
     python_states: int = 0
     """The states that the Python engine has already explored in this command. See `no_compiler`."""
 

@@ -26,7 +26,7 @@ def rank_by_size(model: Model) -> tuple[bool, int]:
 
 def plan_models(protocol: Protocol, check: Check, options: Options) -> list[Model]:
     """Return the models of a check in the order in which they are explored. Raises SpecError."""
-    models = build_models(protocol, check, options, merges_orders=options.merges_orders)
+    models = build_models(protocol, check, options, merges_orders=True)
     if options.only is None:
         models = split_proof_invariants(models)
     if options.choice.engine is EngineKind.AUTO and not no_compiler.has_compiler():

@@ -119,7 +119,7 @@ def run_find(plan: CheckPlan, text: str, run: RunContext, on_remark: Callable[[s
         except EngineUnavailableError as problem:
             raise InputError(str(problem)) from None
         for group in by_check if any(search.trace is None for search in searches) else ():
-            request_constants_check(group, compiling, merges_orders=True)
+            request_constants_check(group, compiling)
     return FindResult(goal, searches)
 
 

@@ -8,7 +8,7 @@ from oneleader.modelcheck.liveness.models.fair_actions import is_promised
 from oneleader.modelcheck.render.claims import is_token_a_term
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.report.evidence import Evidence
-from oneleader.report.model import FIRST_FORMAT_WITH_SUBJECT, FORMAT, Fact, Statement, state
+from oneleader.report.model import Fact, Statement, state
 from oneleader.report.phrases import NETWORK_FAULTS, quote_names
 from oneleader.spec.analysis.time_assumptions import describe_timing
 from oneleader.spec.environment import FAULTS, LOSSES, ProcessStep, is_covered
@@ -28,7 +28,7 @@ def define_terms(protocol: Protocol) -> tuple[Fact, ...]:
     return tuple(Fact(about=state(f"topic.{topic}"), text=text) for topic, text in terms.items())
 
 
-def list_assumptions(protocol: Protocol, report_format: int = FORMAT) -> tuple[Fact, ...]:
+def list_assumptions(protocol: Protocol) -> tuple[Fact, ...]:
     """Return the assumptions under which the results hold, which a reviewer has to accept."""
     return tuple(
         Fact(about=state(f"topic.{topic}"), text=text)
@@ -38,7 +38,7 @@ def list_assumptions(protocol: Protocol, report_format: int = FORMAT) -> tuple[F
             ("leadership", _describe_leadership(protocol)),
             ("quorums", _describe_quorums(protocol)),
             ("messages", _describe_messages(protocol)),
-            ("disks", _describe_disks(protocol, with_constants=report_format < FIRST_FORMAT_WITH_SUBJECT)),
+            ("disks", _describe_disks(protocol)),
             ("faults", _describe_faults(protocol)),
             ("time", _describe_timing(protocol)),
             ("fairness", _describe_fairness(protocol)),
@@ -85,9 +85,9 @@ def _describe_messages(protocol: Protocol) -> Iterator[Statement]:
     )
 
 
-def _describe_disks(protocol: Protocol, *, with_constants: bool) -> Iterator[Statement]:
+def _describe_disks(protocol: Protocol) -> Iterator[Statement]:
     for kind in protocol.kinds:
-        variables = (variable for variable in kind.variables if with_constants or variable.given is None)
+        variables = (variable for variable in kind.variables if variable.given is None)
         if durable := quote_names(variable.name for variable in variables if variable.durable):
             yield state("assumption.disks", kind=kind.name, variables=durable)
 

@@ -26,16 +26,12 @@ from oneleader.report.claims import build_claims, list_exclusions
 from oneleader.report.clauses import ClauseJustification
 from oneleader.report.collect import CertificateArchive, ReportInputs, build_trace_section
 from oneleader.report.crashes import evaluate_crashes
-from oneleader.report.deployment import build_deployment_section
-from oneleader.report.earlier.format_4 import draw_earlier_chart, remove_later_settings, tabulate_earlier_clusters
+from oneleader.report.deployment import build_deployment_section, disclaim_settings
 from oneleader.report.edit import build_edit_section, choose_purpose
 from oneleader.report.evidence import Evidence
 from oneleader.report.guarantees import list_lease_terms, list_runtime_assumptions
 from oneleader.report.losses import list_losses
 from oneleader.report.model import (
-    FIRST_FORMAT_WITH_EDIT,
-    FIRST_FORMAT_WITH_SHARED_EVIDENCE,
-    FIRST_FORMAT_WITH_SUBJECT,
     FORMAT,
     NO_INPUTS,
     Attachment,
@@ -72,14 +68,14 @@ def report_of(
     version: str,
     given: tuple[str, ...] = (),
     author: AuthorInputs = NO_INPUTS,
-    report_format: int = FORMAT,
     run: RunContext = DEFAULT_RUN,
+    *,
+    counts_crashes: bool = True,
 ) -> Report:
     """Build the report.
 
     `wanted` names the requested sections, and `impossible` maps unavailable ones to the reason. `given` holds the
-    arguments of `--given`. The settings in `author` must be those of the evidence's deployment. The settings, the chart
-    and the table of fault tolerance are those of `report_format`.
+    arguments of `--given`. The settings in `author` must be those of the evidence's deployment.
     """
     evidence, extras = inputs.evidence, inputs.extras
     protocol = evidence.protocol
@@ -87,23 +83,15 @@ def report_of(
     node = extras.node
     claims = build_claims(evidence, version)
     holds = claims[0].standing.holds
-    rates_nodes = holds and node is not None and report_format >= FIRST_FORMAT_WITH_SHARED_EVIDENCE
-    losses = dict(list_losses(protocol, author.baseline, run.jobs)) if rates_nodes else {}
+    losses = dict(list_losses(protocol, author.baseline, run.jobs)) if holds and node is not None else {}
     deployment = build_deployment_section(evidence, holds=holds, lost_rejoining=losses.get(Guarantee.REJOIN))
-    if deployment is not None and report_format < FIRST_FORMAT_WITH_SUBJECT:
-        deployment = remove_later_settings(deployment)
-    gaps = () if deployment is None else tuple(row.name for row in deployment.gaps)
-    idle = evidence.subject.idle_actions if report_format >= FIRST_FORMAT_WITH_SUBJECT else ()
-    properties, has_edit = list_property_results(evidence), report_format >= FIRST_FORMAT_WITH_EDIT
-    changes = None
-    if author.baseline is not None:
-        changes = build_changes_section(author.baseline, source.text, has_comments=has_edit)
+    idle, properties = evidence.subject.idle_actions, list_property_results(evidence)
+    changes = None if author.baseline is None else build_changes_section(author.baseline, source.text)
     scenario = tolerance = None
-    if holds and report_format < FIRST_FORMAT_WITH_SUBJECT:
-        scenario, tolerance = draw_earlier_chart(protocol), tabulate_earlier_clusters(evidence)
-    elif holds:
-        scenario = build_scenario_section(evidence.subject, choose_purpose(protocol, changes) if has_edit else None)
-        crashes = evaluate_crashes(evidence, extras.comparison, run, is_brief=FIRST_CHECK in wanted)
+    if holds:
+        scenario = build_scenario_section(evidence.subject, choose_purpose(protocol, changes))
+        is_brief = FIRST_CHECK in wanted
+        crashes = evaluate_crashes(evidence, extras.comparison, run, is_brief=is_brief) if counts_crashes else {}
         tolerance = build_tolerance_section(evidence, crashes)
     return Report(
         format=FORMAT,
@@ -119,23 +107,23 @@ def report_of(
             text=source.text,
         ),
         claims=claims,
-        not_claimed=(*([state("not_claimed.deployment", settings=gaps)] if gaps else []), *list_exclusions(evidence)),
+        not_claimed=(*disclaim_settings(deployment), *list_exclusions(evidence)),
         properties=properties,
-        assumptions=(*list_assumptions(protocol, report_format), *list_runtime_assumptions(evidence, report_format)),
+        assumptions=(*list_assumptions(protocol), *list_runtime_assumptions(evidence)),
         lease_terms=tuple(list_lease_terms(evidence)),
         rests_on=tuple(describe_trusted_base(evidence)),
         checks=tuple(map(build_check_section, evidence.verdicts)),
         proofs=() if inputs.certified is None else tuple(_build_proofs(inputs, inputs.certified)),
         runs=tuple(_list_counterexamples(evidence)),
         left_out=tuple(_list_omissions(inputs, wanted, impossible)),
-        again=tuple(_list_commands(inputs, wanted, given, author, has_edit=has_edit)),
+        again=tuple(_list_commands(inputs, wanted, given, author)),
         given=given or msgspec.UNSET,
         node="" if node is None else state("node.validated", sizes=node.sizes, solver=node.solver),
         compared=None if extras.comparison is None else build_comparison_section(extras.comparison, idle),
         simulated=None if extras.simulation is None else build_simulation_section(protocol, extras.simulation, idle),
         mistakes=() if extras.mistakes is None else tuple(_list_mutants(extras.mistakes)),
         certificate=None if inputs.certified is None else _describe_attachment(inputs.certified, protocol.name),
-        edit=build_edit_section(evidence, changes, properties, version, run) if has_edit else None,
+        edit=build_edit_section(evidence, changes, properties, version, run),
         changes=changes,
         deployment=deployment,
         scenario=scenario,
@@ -224,7 +212,7 @@ def _list_omissions(
 
 
 def _list_commands(
-    gathered: ReportInputs, wanted: frozenset[str], given: tuple[str, ...], author: AuthorInputs, *, has_edit: bool
+    gathered: ReportInputs, wanted: frozenset[str], given: tuple[str, ...], author: AuthorInputs
 ) -> Iterator[Fact]:
     name, extras, checks = gathered.evidence.protocol.source.name, gathered.extras, gathered.evidence.protocol.checks
     for verdict in gathered.evidence.verdicts:
@@ -235,7 +223,7 @@ def _list_commands(
     clauses: tuple[str, ...] = ()
     if gathered.certified is not None:
         added = gathered.certified.whole.source.text[len(gathered.evidence.protocol.source.text.rstrip()) :]
-        clauses = ("--clauses", "CLAUSES") if has_edit and USER_CLAUSES_HEADING in added else ()
+        clauses = ("--clauses", "CLAUSES") if USER_CLAUSES_HEADING in added else ()
         folder = f"{gathered.evidence.protocol.name}-certificate"
         yield Fact(about=state("command.prove"), text=_format_command("prove", name, *clauses, "--out", folder))
         yield Fact(about=state("command.recheck"), text=_format_command("recheck", folder))

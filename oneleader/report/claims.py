@@ -118,6 +118,14 @@ def _add_assumptions(protocol: Protocol, claims: Iterable[Statement]) -> Iterato
 # Violations ----------------------------------------------------------------------------------------------------------
 
 
+def list_findings(evidence: Evidence) -> Iterator[Statement]:
+    """Yield the violations, and what the runs with realistic timing have found."""
+    yield from _describe_violations(evidence)
+    for claim in evidence.protocol.properties:
+        if finding := describe_timely_finding(evidence, claim):
+            yield state("not_claimed.real_timers", name=claim.name, finding=finding)
+
+
 def _describe_violations(evidence: Evidence) -> Iterator[Statement]:
     for refuted in evidence.refuted:
         model = refuted.model
@@ -209,7 +217,7 @@ def _describe_fault_tolerance(evidence: Evidence) -> Iterator[Statement]:
 def _describe_deadlines(evidence: Evidence) -> Iterator[Statement]:
     """Yield the worst case of each deadline, from the searches in which it holds without the help of an input."""
     found: dict[tuple[str, str], tuple[Statement, list[tuple[Exploration, BoundedResponseResult]]]] = {}
-    searches = evidence.explorations if evidence.claims_deadlines else ()
+    searches = evidence.explorations
     for search in searches:
         # The claim names no constants, so it must hold for all of their values.
         siblings = [other for other in searches if replace(other.model, given=search.model.given) == search.model]
@@ -245,7 +253,7 @@ def _meets(search: Exploration, deadline: str) -> bool:
 
 
 def _describe_outages(evidence: Evidence) -> Iterator[Statement]:
-    for figures in select_figures(evidence.timely or ()):
+    for figures in select_figures(evidence.timely):
         longest = state("outage.longest", time=format_time(figures.times.longest), runs=figures.runs)
         if figures.timer:
             longest = state("outage.waiting", longest=longest, timer=figures.timer)

@@ -9,10 +9,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from oneleader.modelcheck.base.budgets import RECOVERY_BUDGET_STATES
 from oneleader.modelcheck.base.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.results import Reason, TimelyResult
 from oneleader.modelcheck.proof.explain.counterexamples import describe_violation
+from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.proof.trusted.certificate.manifest import CertificateContents
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import MEMBERSHIP_THEOREM
@@ -20,7 +22,9 @@ from oneleader.modelcheck.render.chart import render_chart
 from oneleader.modelcheck.render.conditions import warn_of_timely_findings
 from oneleader.modelcheck.render.summary import describe_passed_size
 from oneleader.modelcheck.search.models import describe_sizes
+from oneleader.modelcheck.search.options import CHECK_ENGINE, Options
 from oneleader.modelcheck.search.random_runs import timely_runs
+from oneleader.modelcheck.search.schedule.plan import MODEL_BY_MODEL, REPEATABLE
 from oneleader.modelcheck.search.schedule.runner import Runner
 from oneleader.modelcheck.search.schedule.tasks import Request
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
@@ -28,11 +32,11 @@ from oneleader.modelcheck.source_check.background import check_source
 from oneleader.modelcheck.source_check.pending import defer_checks, wait_for_checks
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.report.clauses import ClauseJustification, justify_clauses
-from oneleader.report.earlier.check_methods import CheckMethod, choose_method
 from oneleader.report.evidence import Evidence, RefutedProperty, add_leader_witness, remove_leader_witness
 from oneleader.report.model import StepDuration, TraceSection
 from oneleader.report.optional_sections import Extras, iter_violations, list_durations, list_simulation_failures
 from oneleader.report.proofs import list_proved_properties
+from oneleader.report.scope import Scope
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Check, Protocol
 from oneleader.tools.explorer.frames import convert_for_report
@@ -86,13 +90,13 @@ def collect_inputs(
     extras: Callable[[ProverResult], Extras],
     run: RunContext,
     *,
-    method: CheckMethod | None = None,
+    scope: Scope = Scope(),
     on_result: Callable[[str], None] = lambda _: None,
 ) -> ReportInputs:
     """Run the checks, obtain the certificate and compute the optional sections.
 
     Unless `all_checks` says whether the later checks run, they do so only if nothing is proved.
-    `method` is that of the report's author, and `on_result` receives a line for each result of the checks.
+    `on_result` receives a line for each result of the checks.
 
     Raises:
         SpecError: A check leaves a number unbounded.
@@ -102,23 +106,18 @@ def collect_inputs(
     """
     check_source(protocol)
     measured: list[StepDuration] = []
-    method = method or choose_method()
-    method = method._replace(options=replace(method.options, limits=Limits(run.jobs, MEMORY_LIMIT_BYTES, run=run)))
-    first, others = protocol.checks[:1], protocol.checks[1:]
-    verdicts = list(_run_checks(protocol, first, method, measured, on_result))
-    timely = None
-    if method.tests_timers:
-        is_unsafe = _has_safety_violation(verdicts)
-        timely = () if is_unsafe else timely_runs.list_all_results(protocol, run, measures=method.measures_outages)
-        for warning in warn_of_timely_findings(timely):
-            on_result(warning)
+    first, *others = scope.list_checks(protocol)
+    verdicts = list(_run_checks(protocol, [first], scope, run, measured, on_result))
+    timely = () if _has_safety_violation(verdicts) else timely_runs.list_all_results(protocol, run)
+    for warning in warn_of_timely_findings(timely):
+        on_result(warning)
     result = None if _has_safety_violation(verdicts) else certify(protocol, run)
     certified, violation = (None, result) if isinstance(result, ProverViolation) else (result, None)
     is_proved = certified is not None and any(group.claims.proved for group in certified.claimed.groups)
     lacks_evidence = not is_proved and violation is None and not _has_safety_violation(verdicts)
     if lacks_evidence if all_checks is None else all_checks:
         # Without a proof, the checks are the only evidence, so all of them run.
-        verdicts += _run_checks(protocol, others, method, measured, on_result)
+        verdicts += _run_checks(protocol, others, scope, run, measured, on_result)
     needed = {}
     if certified is not None:
         groups = (group for group in certified.claimed.groups if group.claims.proved)
@@ -130,9 +129,8 @@ def collect_inputs(
         verdicts=tuple(verdicts),
         proved=() if certified is None else list_proved_properties(certified.claimed, certified.whole),
         left_open=() if certified is None else certified.claimed.manifest.left_open,
-        further=(*_list_refuted(violation), *iter_violations(sections), *_list_dead_ends(timely or ())),
+        further=(*_list_refuted(violation), *iter_violations(sections), *_list_dead_ends(timely)),
         timely=timely,
-        claims_deadlines=method.measures_outages,
         failed=list_simulation_failures(sections),
         recovery=() if certified is None else certified.claimed.manifest.recovery,
         guarantees=tuple(entry.name for entry in guarantees),
@@ -163,22 +161,29 @@ def _list_dead_ends(timely: Sequence[TimelyResult]) -> Iterator[RefutedProperty]
 
 def _run_checks(
     protocol: Protocol,
-    checks: tuple[Check, ...],
-    method: CheckMethod,
+    checks: Sequence[Check],
+    scope: Scope,
+    context: RunContext,
     measured: list[StepDuration],
     on_result: Callable[[str], None],
 ) -> Iterator[Verdict]:
     """Run each check with an empty record. A stored result could add what the reader's plan does not reach."""
+    options = Options(
+        Limits(context.jobs, MEMORY_LIMIT_BYTES),
+        replace(CHECK_ENGINE, is_repeatable=True),
+        recovery_prover=ScheduleProver(),
+        recovery_budget=0 if scope.is_thorough else RECOVERY_BUDGET_STATES,
+    )
     for check in checks:
-        with defer_checks(method.options.run.labelled(f"check {check.name}")) as run:
+        with defer_checks(context.labelled(f"check {check.name}")) as run:
             request = Request(
                 add_leader_witness(protocol),
                 (check,),
-                method.options.with_run(run),
+                options.with_run(run),
                 needs_coverage=True,
                 on_size=lambda searches: on_result(describe_passed_size(searches)),
             )
-            (verdict,) = Runner(request).run(method.plan)
+            (verdict,) = Runner(request).run(MODEL_BY_MODEL if scope.is_thorough else REPEATABLE)
             if verdict.answer is not Answer.HOLDS:
                 on_result(f"check {check.name}: {verdict.answer.value} ({verdict.reason})")
             raise_if_interrupted(verdict)

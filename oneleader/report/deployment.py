@@ -55,6 +55,11 @@ def build_deployment_section(
     return DeploymentSection(settings=deployment.settings, rows=rows, warnings=deployment.warnings)
 
 
+def disclaim_settings(section: DeploymentSection | None) -> Iterator[Statement]:
+    if section is not None and section.gaps:
+        yield state("not_claimed.deployment", settings=tuple(row.name for row in section.gaps))
+
+
 def _describe_cluster(evidence: Evidence, deployment: Deployment) -> Iterator[SettingRow]:
     """Yield the rows for the members and their constants, which the results cover together or not at all."""
     settings = deployment.settings
@@ -153,7 +158,7 @@ def _describe_timers(evidence: Evidence, deployment: Deployment) -> Iterator[Set
         elif dependent:
             properties = _name_properties(dependent)
             coverage, reason = Coverage.PARTIAL, state("covered.safety_only", properties=properties, checked=checked)
-        elif summarize_outages(evidence.timely or ()):
+        elif summarize_outages(evidence.timely):
             coverage, reason = Coverage.PARTIAL, state("covered.measured", checked=checked)
         else:
             coverage, reason = Coverage.FULL, state("covered.any_duration")

@@ -98,8 +98,7 @@ class Evidence:
         restored: The variables whose values must be confirmed before a node rejoins.
         deployment: The author's node configuration, if there is one.
         chosen: The cluster that `--given` describes, if there is one.
-        timely: The results of the timely runs, or None if the report's author had no such test.
-        claims_deadlines: Whether the release that wrote the report states a deadline's worst case and message delay.
+        timely: The results of the timely runs.
     """
 
     protocol: Protocol
@@ -116,8 +115,7 @@ class Evidence:
     restored: tuple[str, ...] = ()
     deployment: Deployment | None = None
     chosen: Cluster | None = None
-    timely: tuple[TimelyResult, ...] | None = None
-    claims_deadlines: bool = False
+    timely: tuple[TimelyResult, ...] = ()
 
     @property
     def subject(self) -> Subject:

@@ -8,7 +8,7 @@ from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.proof.trusted.runtime_models.roles import find_heartbeat_timer
 from oneleader.report.evidence import Evidence
-from oneleader.report.model import FIRST_FORMAT_WITH_EDIT, FORMAT, Fact, Statement, state
+from oneleader.report.model import Fact, Statement, state
 from oneleader.report.phrases import (
     convert_to_ms,
     describe_count,
@@ -88,13 +88,12 @@ def _get_configured_terms(evidence: Evidence) -> LeaseTerms | None:
     return None if deployment is None or deployment.settings.exclusive is False else deployment.lease_terms
 
 
-def list_runtime_assumptions(evidence: Evidence, report_format: int = FORMAT) -> Iterator[Fact]:
+def list_runtime_assumptions(evidence: Evidence) -> Iterator[Fact]:
     if evidence.has_guarantee(Guarantee.EXCLUSIVE):
         yield Fact(about=state("topic.exclusive"), text=state("assumption.exclusive"))
     if evidence.has_guarantee(Guarantee.REJOIN):
         bootstrap = "quorum" if evidence.deployment is None else evidence.deployment.settings.bootstrap
-        by_command = "founding_by_command" if report_format >= FIRST_FORMAT_WITH_EDIT else "founding"
-        founding = {"quorum": "first_start", "all": "founding", "command": by_command}[bootstrap]
+        founding = {"quorum": "first_start", "all": "founding", "command": "founding_by_command"}[bootstrap]
         for kind in (founding, "backup", "one_process"):
             yield Fact(about=state("topic.rejoin"), text=state(f"assumption.{kind}"))
         if evidence.restored:

@@ -61,11 +61,11 @@ def render_page(
     unfolded: bool = False,
     wording: Wording | None = None,
 ) -> str:
-    """Render the page, by default in the wording of the report's format. `unfolded` prepares it for printing.
+    """Render the page, by default in this release's wording. `unfolded` prepares it for printing.
 
     A wording's templates are code, so it must come from a trusted source. Raises WordingError.
     """
-    wording = wording or load_wording(report.format)
+    wording = wording or load_wording()
     page_template, times_template = _compile_templates(msgspec.json.encode(wording))
     times = times_template.render(times=measured, unfolded=unfolded, data=_embed_json(list(measured)))
     data = _embed_json(report)

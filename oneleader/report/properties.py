@@ -82,8 +82,6 @@ def _build_result(evidence: Evidence, name: str, declared: Property | None) -> P
 
 def _describe_timers(evidence: Evidence, claim: Property) -> Iterator[Statement]:
     """Yield what a recovery assumes about timers, and what the timely runs have found."""
-    if evidence.timely is None:
-        return
     if claim.kind is PropertyKind.RECOVERS and any(kind.timers for kind in evidence.protocol.kinds):
         timing = evidence.protocol.timing
         if claim.within is not None and timing is None:
@@ -100,7 +98,7 @@ def _describe_timers(evidence: Evidence, claim: Property) -> Iterator[Statement]
 def describe_assumed_delay(evidence: Evidence, claim: Property) -> Iterator[Statement]:
     """Yield the message delay with which a property is checked, if the spec itself allows any delay."""
     protocol = evidence.protocol
-    if not evidence.claims_deadlines or not has_stricter_timing(claim) or not protocol.messages:
+    if not has_stricter_timing(claim) or not protocol.messages:
         return
     if protocol.timing is not None and protocol.timing.delay is None:
         yield state("remark.no_delay")
@@ -110,7 +108,7 @@ def describe_assumed_delay(evidence: Evidence, claim: Property) -> Iterator[Stat
 
 def describe_timely_finding(evidence: Evidence, claim: Property) -> Statement | None:
     """State the condition on timers or the stall of a property, if it has one."""
-    results = [result for result in evidence.timely or () if result.claim.name == claim.name]
+    results = [result for result in evidence.timely if result.claim.name == claim.name]
     if needs := collect_needs((), results).get(claim.name):
         return state("timely.condition", conditions=describe_conditions(needs))
     if stalls := [result.model.sizes for result in results if result.is_stall]:

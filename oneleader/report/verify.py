@@ -15,7 +15,7 @@ import hashlib
 import re
 from collections.abc import Iterator
 from contextlib import suppress
-from itertools import zip_longest
+from itertools import groupby, zip_longest
 from typing import Any
 
 import msgspec
@@ -23,25 +23,24 @@ import msgspec
 from oneleader import __version__
 from oneleader.build_id import is_this_build
 from oneleader.modelcheck.base.rounding import adopt_rounding
+from oneleader.modelcheck.search.verdict import Answer
 from oneleader.report.changes import build_changes_section, find_built_in_baseline, is_authentic
-from oneleader.report.earlier import earlier_formulas, earlier_runs
-from oneleader.report.earlier.check_methods import CheckMethod, choose_method
-from oneleader.report.earlier.earlier_statements import restore_statements
-from oneleader.report.earlier.format_1 import convert_quotations
-from oneleader.report.earlier.format_4 import convert_statements
+from oneleader.report.earlier import formulas, runs
+from oneleader.report.earlier.conversion import convert_content, convert_words
+from oneleader.report.earlier.formats import FIRST_FORMAT_WITH_EDIT, FIRST_FORMAT_WITH_WORDING
 from oneleader.report.earlier.weaker_results import choose_weaker, restrict_tolerance
+from oneleader.report.earlier.wordings import load_wording_for, restrict_to_wording
+from oneleader.report.evidence import Evidence
 from oneleader.report.html import render_page
 from oneleader.report.model import (
-    FIRST_FORMAT_WITH_DESIGN,
-    FIRST_FORMAT_WITH_EDIT,
-    FIRST_FORMAT_WITH_SUBJECT,
-    FIRST_FORMAT_WITH_WORDING,
     FORMAT,
+    CheckSection,
     Report,
     Statement,
     StepDuration,
+    Text,
 )
-from oneleader.report.properties import NEEDS_INPUTS, TESTED_REMARK
+from oneleader.report.properties import NEEDS_INPUTS
 from oneleader.report.wording import Wording, WordingError, load_wording
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
@@ -65,6 +64,7 @@ RELEASED_ASSETS = {
     "Oneleader 0.6.0 (build 35ce807016fc)": "48d1d12d847c443df637bf498feb1feda6f2ab7c6d04feae36c8c8fc27761525",
     "Oneleader 0.7.0 (build ec2d0c961f8f)": "a3fc8e4ba45e50036fabf9af2c17273b5b04e3d66592f38a83b4aa31e218faf8",
     "Oneleader 0.8.0 (build 218b5c692461)": "ec2d1650ac3f1a18c817ffef099df11cbe901feee582d62baa0261f5347e7607",
+    "Oneleader 0.9.0 (build 066243eff079)": "9c71c3a475fb95edbabd742d96e12def89a4300ddc6ad6509cf46f5158bef0ef",
 }
 """The SHA-256 of the style sheets, the script and the wording that each release embeds in its reports."""
 MADE_BY = re.compile(r"Oneleader ([0-9]+(?:\.[0-9]+)*(?:(?:a|b|rc|\.dev)[0-9]+)?)(?: \(build [0-9a-f]{12}\))?")
@@ -115,17 +115,6 @@ class ReceivedReport:
         author = MADE_BY.fullmatch(self.report.made_by)
         return None if author is None else author[1]
 
-    @property
-    def has_early_argument_bounds(self) -> bool:
-        """Whether its author inferred the bounds on arguments without the numbers in properties."""
-        return self.version in ("0.6.0", "0.7.0") and not is_this_build(self.report.made_by)
-
-    @property
-    def check_method(self) -> CheckMethod:
-        """How its author ran the checks."""
-        release = None if is_this_build(self.report.made_by) else self.version
-        return choose_method(release, tests_random_states=TESTED_REMARK in self.wording.phrases)
-
 
 def parse_report(text: str) -> ReceivedReport:
     """Parse the data and the certificate of a report page, or raise `InvalidReportError` if that fails."""
@@ -143,7 +132,7 @@ def parse_report(text: str) -> ReceivedReport:
             b"" if attached is None else base64.b64decode(attached[1], validate=True),
             msgspec.json.decode(blocks.get("wording", ""), type=Wording)
             if has_wording
-            else load_wording(report.format),
+            else load_wording_for(report.format),
         )
     except (msgspec.MsgspecError, binascii.Error, RecursionError) as problem:
         raise InvalidReportError(f"the report's data is corrupt, or has an unsupported format: {problem}") from None
@@ -211,25 +200,29 @@ def _is_released(received: ReceivedReport) -> bool:
 
 def _is_wording_known(received: ReceivedReport) -> bool:
     """Return whether the wording is a released one or this build's. That of formats 1 and 2 is not from the page."""
-    return _is_released(received) or received.wording == load_wording(received.report.format)
+    return _is_released(received) or received.wording == load_wording_for(received.report.format)
 
 
 def _render_again(received: ReceivedReport) -> str:
     return render_page(received.report, received.certificate, received.measured, wording=received.wording)
 
 
-def compare_reports(received: ReceivedReport, made: Report, protocol: Protocol) -> VerificationResult:
-    """Compare a received report with the one that this build computed from `protocol`, under the author's version."""
+def compare_reports(received: ReceivedReport, made: Report, evidence: Evidence) -> VerificationResult:
+    """Compare a received report with the one that this build computed from `evidence`, under the author's version."""
+    stored, is_own = received.report, is_this_build(received.report.made_by)
     if faults := tuple(_list_omitted_conditions(made, received.wording)) or find_evident_faults(received):
         return VerificationResult(faults, ())
-    if received.report.tolerance is not None and made.tolerance is not None:
-        computed = received.wording.restrict(made.tolerance) if _is_released(received) else made.tolerance
-        tolerance = restrict_tolerance(received.report.tolerance, computed, protocol)
-        made = msgspec.structs.replace(made, tolerance=tolerance)
+    if not is_own:
+        made = convert_content(made, evidence, stored.format, received.wording)
+    if stored.tolerance is not None and made.tolerance is not None:
+        computed = restrict_to_wording(made.tolerance, received.wording) if _is_released(received) else made.tolerance
+        made = msgspec.structs.replace(
+            made, tolerance=restrict_tolerance(stored.tolerance, computed, evidence.protocol)
+        )
     try:
-        if is_this_build(received.report.made_by):
+        if is_own:
             return _compare_within_build(received, made)
-        return _compare_across_builds(received, made, protocol)
+        return _compare_across_builds(received, made, evidence.protocol)
     except WordingError as problem:
         return VerificationResult((str(problem),), ())
 
@@ -257,34 +250,26 @@ def _compare_across_builds(received: ReceivedReport, computed: Report, protocol:
     stored, wording = received.report, received.wording
     # Unknown builds share the current wording too, so it does not show that a release wrote the report.
     is_released = _is_released(received) and (stored.made_by in RELEASED_ASSETS or wording != load_wording())
-    computed = restore_statements(computed, protocol, wording)
-    if stored.format < FIRST_FORMAT_WITH_SUBJECT:
-        computed = convert_statements(computed)
-    if stored.format < FIRST_FORMAT_WITH_DESIGN:
-        computed = msgspec.structs.replace(computed, scenario=None, tolerance=None)
+    adopted = runs.adopt_run_lengths(computed, stored)
+    computed, has_other_run = adopted, adopted != computed
     wrong, unconfirmed = [*_list_unexplained_sections(stored, computed)], []
     if _is_wording_known(received):
         if not is_released and _hash_assets(received.text) != _hash_assets(_render_again(received)):
             unconfirmed.append(f"the page's style sheets or script are not known to be those of {stored.made_by}")
-        computed = wording.restrict(convert_quotations(computed, protocol) if stored.format == 1 else computed)
+        computed = convert_words(computed, protocol, stored.format, wording)
     else:
         unconfirmed.append(f"the page's wording is not known to be that of {stored.made_by}")
-    if stored.format < FIRST_FORMAT_WITH_WORDING:
-        computed = wording.apply(computed)
     stored_claims, computed_claims = _extract_claims(stored), _extract_claims(computed)
     if stored_claims["compared"] and computed_claims["compared"]:
         _adopt_weaker_figures(stored_claims["compared"][1], computed_claims["compared"][1])
-    if received.version in earlier_formulas.RELEASES:
-        computed_claims = earlier_formulas.quote_as_stored(computed_claims, stored_claims, protocol)
-    own_claims = computed_claims
-    if received.version in earlier_runs.RELEASES:
-        computed_claims = earlier_runs.adopt_run_length(computed_claims, stored_claims, protocol)
+    if received.version in formulas.RELEASES:
+        computed_claims = formulas.quote_as_stored(computed_claims, stored_claims, protocol)
     differences = [text for _, text in _list_differences("", stored_claims, computed_claims)]
     unverified = tuple(
         title for name, title in ENGINE_DEPENDENT.items() if getattr(stored, name) != getattr(computed, name)
     )
-    if computed_claims != own_claims:
-        unverified += (earlier_runs.TITLE,)
+    if has_other_run:
+        unverified += (runs.TITLE,)
     if stored.deployment and computed.deployment and stored.deployment.warnings != computed.deployment.warnings:
         unverified += ("the warnings about the configuration",)
     if stored.changes is not None and not is_authentic(stored.changes.baseline):
@@ -340,10 +325,7 @@ def _extract_claims(report: Report) -> dict[str, Any]:
         "runs": len(report.runs),
         "compared": compared and [compared.columns, [row.figures for row in compared.rows[:EXACT_COMPARISON_ROWS]]],
         "simulated": report.simulated and {"failed": bool(report.simulated.wrong)},
-        "checks": [
-            [check.name, check.answer, [[size.sizes, size.answer] for size in check.explored]]
-            for check in report.checks
-        ],
+        "checks": [[check.name, check.answer, _list_searched_sizes(check)] for check in report.checks],
         # These come from the stored certificate, so a new encoder does not change them.
         "proofs": [
             [proof.without, proof.sizes, proof.obligations, [clause.formula for clause in proof.clauses]]
@@ -352,6 +334,12 @@ def _extract_claims(report: Report) -> dict[str, Any]:
         "mutants": sorted([mutant.line, mutant.after, mutant.answer] for mutant in report.mistakes),
     }
     return {name: msgspec.to_builtins(value) for name, value in claims.items()}
+
+
+def _list_searched_sizes(check: CheckSection) -> list[tuple[Text, list[str]]]:
+    """Return each size with its negative results. How many searches its constants take depends on the method."""
+    groups = groupby(check.explored, lambda row: row.sizes)
+    return [(sizes, sorted({row.answer for row in rows} - {Answer.HOLDS.value})) for sizes, rows in groups]
 
 
 def _hash_assets(html: str) -> str:

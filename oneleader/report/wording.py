@@ -1,8 +1,7 @@
 """Put a report's statements into words.
 
 A report holds its claims as data. Their words and the page's templates form a *wording*, which every page embeds, so
-rewording a sentence changes nothing for the reports that exist. Formats 1 and 2 held finished sentences instead, and
-`templates/format_1` and `templates/format_2` preserve their wordings.
+rewording a sentence changes nothing for the reports that exist.
 """
 
 from __future__ import annotations
@@ -16,7 +15,7 @@ from typing import Any, TypeVar
 
 import msgspec
 
-from oneleader.report.model import FIRST_FORMAT_WITH_WORDING, FORMAT, Fact, Part, Statement, Text, ToleranceRow
+from oneleader.report.model import Part, Statement, Text
 
 T = TypeVar("T")
 
@@ -62,21 +61,6 @@ class Wording(Part, frozen=True):
             result = type(value)(**{name: self.apply(part) for name, part in msgspec.structs.asdict(value).items()})
         return result  # type: ignore[no-any-return]
 
-    def restrict(self, value: T) -> T:
-        """Remove from all lists the statements that have no phrase here, because a later release added them."""
-        result: Any = value
-        if isinstance(value, tuple):
-            result = tuple(self.restrict(part) for part in value if self._has_phrase(part))
-        elif isinstance(value, dict):
-            result = {name: self.restrict(part) for name, part in value.items()}
-        elif isinstance(value, Part):
-            result = type(value)(**self.restrict(msgspec.structs.asdict(value)))
-        return result  # type: ignore[no-any-return]
-
-    def _has_phrase(self, part: object) -> bool:
-        text = part.text if isinstance(part, Fact) else part.title if isinstance(part, ToleranceRow) else part
-        return not isinstance(text, Statement) or text.kind in self.phrases
-
 
 class _PhraseFormatter(string.Formatter):
     def __init__(self, wording: Wording) -> None:
@@ -94,11 +78,9 @@ class _PhraseFormatter(string.Formatter):
 
 
 @cache
-def load_wording(report_format: int = FORMAT) -> Wording:
-    """Return this release's wording, or that of a format whose pages do not embed one."""
-    directory = files("oneleader.report") / "templates"
-    if report_format < FIRST_FORMAT_WITH_WORDING:
-        directory /= f"format_{report_format}"
+def load_wording(*subdirectory: str) -> Wording:
+    """Return this release's wording, or the one in a subdirectory of its templates."""
+    directory = files("oneleader.report").joinpath("templates", *subdirectory)
     phrases, page, times = (
         (directory / name).read_text(encoding="utf-8") for name in ("phrases.toml", "report.html.j2", "times.html.j2")
     )

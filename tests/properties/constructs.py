@@ -20,9 +20,8 @@ from oneleader.spec.traversal import walk_nodes, walk_with_callees
 NOT_IN_SPECS = {
     *("Clocks", "Clocks.delay", "TimerClock", "PauseClock", "PauseClock.lasted", "PauseClock.longest"),
     *("Protocol.clocks", "Timing.timers", "syntax.WhileStatement", *map(str, ir.Notation)),
-    "Protocol.has_early_argument_bounds",
 }
-"""What only a later stage, a command-line option, an earlier report or an invalid spec contains."""
+"""What only a later stage, a command-line option or an invalid spec contains."""
 QUORUM_INPUTS = OWN_VARIABLES, OWN_CONSTANTS, OTHER_CONSTANTS = (
     "a quorum of variables",
     "a quorum of own constants",

@@ -4,8 +4,8 @@ import msgspec
 import pytest
 
 from oneleader.modelcheck.proof.trusted.certificate.recheck import ERRATA
-from oneleader.report.earlier import earlier_runs
 from oneleader.report.earlier import errata as report_errata
+from oneleader.report.earlier import runs
 from oneleader.report.html import render_page
 from oneleader.report.verify import parse_report
 from tests.paths import ROOT
@@ -92,7 +92,7 @@ def test_rejected_report_names_its_erratum_among_others(name, words, expected, t
 
 def test_true_violation_of_stays_holds_although_a_shorter_run_is_found(tmp_path):
     status, output = check_report(read_report("deposed", V0_7_0), tmp_path)
-    assert (status, earlier_runs.TITLE in " ".join(output.split())) == (0, True), output
+    assert (status, runs.TITLE in " ".join(output.split())) == (0, True), output
 
 
 def test_forged_data_that_no_erratum_concerns_names_none(tmp_path):

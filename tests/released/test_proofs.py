@@ -1,6 +1,7 @@
 """Certificates and reports of every release still verify, and tampered copies do not."""
 
 import shutil
+from dataclasses import replace as replace_fields
 
 import pytest
 from msgspec.structs import replace
@@ -8,14 +9,15 @@ from msgspec.structs import replace
 from oneleader import api
 from oneleader.cli.reporting.verify import _is_same_spec
 from oneleader.modelcheck.search.options import EngineOptions
+from oneleader.modelcheck.search.schedule.plan import MODEL_BY_MODEL
 from oneleader.modelcheck.traces.shrink import Shrinker
-from oneleader.report.earlier import check_methods
+from oneleader.report import collect, evidence
 from oneleader.report.html import render_page
 from oneleader.report.model import Fact
-from oneleader.report.verify import ASSET, TOTAL_SECONDS, ReceivedReport, parse_report
+from oneleader.report.verify import ASSET, TOTAL_SECONDS, parse_report
 from oneleader.spec.source import Source
 from tests.modelcheck.proof.trusted.certificate.write_support import changed
-from tests.released.places import AB86A01, DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0
+from tests.released.places import AB86A01, DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0, V0_9_0
 from tests.released.proofs_support import check_report, read_report, recheck, unpack
 from tests.released.today import answer
 
@@ -136,7 +138,7 @@ def test_tampered_released_certificate_is_rejected(archive, tampering, tmp_path)
     ("release", "name"),
     [
         pytest.param(release, name, id=f"{release.name}-{name}")
-        for release in (DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0)
+        for release in (DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0, V0_9_0)
         for name in ("eldest", "vote_forgotten", "raft", "greetings")
         if (release / f"{name}-report.html.xz").exists()
     ],
@@ -147,8 +149,9 @@ def test_released_report_holds(release, name, tmp_path):
 
 
 @pytest.mark.usefixtures("default_walks")
-def test_released_report_holds_only_with_its_condition_on_timers(tmp_path):
-    html = read_report("watchdog", V0_8_0)
+@pytest.mark.parametrize("release", [V0_8_0, V0_9_0], ids=lambda release: release.name)
+def test_released_report_holds_only_with_its_condition_on_timers(release, tmp_path):
+    html = read_report("watchdog", release)
     condition = "holds only if timers ignore their durations"
     assert condition in html
     status, output = check_report(html, tmp_path)
@@ -175,17 +178,28 @@ def test_released_report_is_about_a_built_in_spec_whose_comments_have_changed():
         assert not is_accepted(current, text.replace(old, new))
 
 
-def test_released_counterexample_is_verified_beyond_the_budget_for_shortening(monkeypatch, tmp_path):
-    monkeypatch.setattr(check_methods, "CHECK_ENGINE", EngineOptions(reduced_after=1, shortening_words=1))
-    html = read_report("vote_forgotten", V0_6_0)
-    # Editing happens to find the shortest run of this spec, so the status alone would not show that the search ran.
-    edits = []
-    monkeypatch.setattr(Shrinker, "shrink", lambda *arguments: edits.append(arguments))
-    status, output = check_report(html, tmp_path)
-    assert status == 0 and not edits, output
-    monkeypatch.setattr(ReceivedReport, "check_method", check_methods.choose_method("0.7.0"))
-    check_report(html, tmp_path)
-    assert edits
+def test_released_counterexample_is_verified_without_a_search_for_the_shortest_run(monkeypatch, tmp_path):
+    monkeypatch.setattr(collect, "CHECK_ENGINE", EngineOptions(reduced_after=1, shortening_words=1))
+    monkeypatch.setattr(Shrinker, "shrink", lambda *_: None)
+    status, output = check_report(read_report("vote_forgotten", V0_6_0), tmp_path)
+    assert status == 0, output
+
+
+def test_released_violation_is_verified_although_another_plan_finds_another_one_first(monkeypatch, tmp_path):
+    def find_another_property(evidence):
+        return (replace_fields(item, property="token_never_goes_backwards") for item in list_violations(evidence))
+
+    def run(runner, plan):
+        monkeypatch.setattr(
+            evidence, "_list_check_violations", list_violations if plan is MODEL_BY_MODEL else find_another_property
+        )
+        plans.append(plan)
+        return run_plan(runner, plan)
+
+    plans, list_violations, run_plan = [], evidence._list_check_violations, collect.Runner.run
+    monkeypatch.setattr(collect.Runner, "run", run)
+    status, output = check_report(read_report("vote_forgotten", V0_6_0), tmp_path)
+    assert (status, len(plans)) == (0, 2), output
 
 
 def test_report_with_a_proof_for_a_worse_network_holds(tmp_path):
@@ -236,7 +250,7 @@ FORGERIES = {
 def test_released_report_with_forged_data_is_rejected(field, tmp_path):
     original = parse_report(read_report("eldest"))
     report = replace(original.report, **FORGERIES[field](original.report))
-    forged = render_page(report, original.certificate, original.measured)
+    forged = render_page(report, original.certificate, original.measured, wording=original.wording)
     assets = iter(ASSET.findall(original.text))
     status, output = check_report(ASSET.sub(lambda _: next(assets), forged), tmp_path)
     assert status == 1

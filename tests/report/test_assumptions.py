@@ -5,6 +5,8 @@ import re
 import pytest
 
 from oneleader.report.assumptions import list_assumptions
+from oneleader.report.earlier.format_4 import _convert_disks
+from oneleader.report.earlier.wordings import load_wording_for, restrict_to_wording
 from oneleader.report.wording import load_brief_wording, load_wording
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.source import Source
@@ -44,12 +46,13 @@ def test_duration_of_a_free_timer_is_disclosed_for_stays_with_a_quorum():
     added = [load_wording().format(fact.text) for fact in with_stays if fact.about.kind == "topic.time"][-1]
     assert added == "For `kept`, each `free` timer (`retry`) follows its declared duration instead."
     # A report of an earlier release has no such statement, and must still verify.
-    earlier = [fact for fact in load_wording(2).restrict(with_stays) if fact.about.kind == "topic.time"]
+    earlier = [fact for fact in restrict_to_wording(with_stays, load_wording_for(2)) if fact.about.kind == "topic.time"]
     assert earlier == [fact for fact in without if fact.about.kind == "topic.time"]
 
 
-@pytest.mark.parametrize(("report_format", "names"), [(4, ("`heavy`", "`done`")), (5, ("`done`",))])
-def test_constant_is_not_said_to_be_written_to_disk(report_format, names):
+def test_constant_is_said_to_be_written_to_disk_only_in_format_4():
     protocol = check(Source("p.elect", FREE.replace("done: bool", "given heavy: bool\n    durable done: bool")))[0]
-    (disks,) = (fact for fact in list_assumptions(protocol, report_format) if fact.about.kind == "topic.disks")
-    assert tuple(map(load_wording().format, disks.text.values["variables"])) == names
+    facts = list_assumptions(protocol)
+    for assumptions, names in ((facts, ("`done`",)), (_convert_disks(facts, protocol), ("`heavy`", "`done`"))):
+        (disks,) = (fact for fact in assumptions if fact.about.kind == "topic.disks")
+        assert tuple(map(load_wording().format, disks.text.values["variables"])) == names

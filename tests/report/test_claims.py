@@ -371,12 +371,11 @@ def test_worst_case_of_a_deadline_is_a_claim_with_its_condition(full_link: int) 
     deadline = next(claim for claim in LEASE.properties if claim.within is not None)
     search = make_exploration(LEASE, LEASE.checks[0].rows[0].sizes[0], {**HOLDS, deadline.name: Result.HOLDS})
     result = BoundedResponseResult(deadline, Reason.IN_TIME, latest=1234, full_link=full_link)
-    evidence = Evidence(LEASE, (verdict(LEASE, replace(search, liveness=(result,))),), claims_deadlines=True)
+    evidence = Evidence(LEASE, (verdict(LEASE, replace(search, liveness=(result,))),))
     claim = build_claims(evidence, "1.2.3")[-1]
     assert claim.standing is ClaimStatus.CHECKED
     assert "1234 ms" in claim.text
     assert ("4 messages" in claim.text) is bool(full_link)
-    assert claim not in build_claims(replace(evidence, claims_deadlines=False), "1.2.3")
 
 
 def test_deadline_is_claimed_only_if_it_holds_for_all_values_of_the_constants() -> None:
@@ -392,7 +391,7 @@ def test_deadline_is_claimed_only_if_it_holds_for_all_values_of_the_constants() 
             )
             for rank, reason in enumerate(reasons)
         )
-        evidence = Evidence(LEASE, (verdict(LEASE, *searches),), claims_deadlines=True)
+        evidence = Evidence(LEASE, (verdict(LEASE, *searches),))
         return any("1234 ms" in claim.text for claim in build_claims(evidence, "1.2.3"))
 
     assert is_claimed(Reason.IN_TIME, Reason.IN_TIME)
@@ -406,7 +405,7 @@ def list_deadline_claims(*results: BoundedResponseResult, overall: Result = Resu
         replace(make_exploration(LEASE, (clients, 1, 1), {**HOLDS, result.claim.name: overall}), liveness=(result,))
         for clients, result in enumerate(results, 1)
     )
-    evidence = Evidence(LEASE, (verdict(LEASE, *searches),), claims_deadlines=True)
+    evidence = Evidence(LEASE, (verdict(LEASE, *searches),))
     return [claim.text for claim in build_claims(evidence, "1.2.3") if results[0].claim.name in claim.text]
 
 
@@ -454,9 +453,8 @@ def test_deadline_states_the_delay_that_the_spec_does_not(timing: str, kinds: li
         "on start: reset wait\non timeout wait: broadcast go()\non go() from peer: done := true\n"
         f"recovers soon within 5 s: exists n in node: n.done\n{timing}\n"
     )
-    evidence, deadline = Evidence(protocol, claims_deadlines=True), protocol.properties[-1]
+    evidence, deadline = Evidence(protocol), protocol.properties[-1]
     assert [remark.kind for remark in describe_assumed_delay(evidence, deadline)] == kinds
-    assert list(describe_assumed_delay(replace(evidence, claims_deadlines=False), deadline)) == []
 
 
 @pytest.mark.parametrize(

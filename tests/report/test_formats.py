@@ -37,7 +37,9 @@ def read_fixture(name: str) -> str:
 def html() -> str:
     """Return the format 2 report with today's style sheets and script."""
     stored = parse_report(read_fixture("report-v2"))
-    assets = iter(ASSET.findall(render_page(stored.report, stored.certificate, stored.measured)))
+    assets = iter(
+        ASSET.findall(render_page(stored.report, stored.certificate, stored.measured, wording=stored.wording))
+    )
     return ASSET.sub(lambda _: next(assets), stored.text)
 
 
@@ -65,13 +67,15 @@ def test_format_2_report_holds(html: str, tmp_path: Path) -> None:
 def test_report_header_names_the_spec_file(html: str) -> None:
     stored = parse_report(html)
     edited = replace(stored.report, spec=replace(stored.report.spec, name="<edited>.elect"))
-    header = render_page(edited, b"", ()).partition("<header>")[2].partition("</header>")[0]
+    header = render_page(edited, b"", (), wording=stored.wording).partition("<header>")[2].partition("</header>")[0]
     assert "Spec file: <code><bdi>&lt;edited&gt;.elect</bdi></code>" in header
 
 
 def test_report_defines_its_terms_and_groups_its_properties(html: str) -> None:
     stored = parse_report(html)
-    visible = render_page(stored.report, b"", ()).partition("<body>")[2].partition("<details")[0]
+    visible = (
+        render_page(stored.report, b"", (), wording=stored.wording).partition("<body>")[2].partition("<details")[0]
+    )
     assert "there is at most one leader per term: proved" in visible
     assert visible.index("<dt>Term</dt>") < visible.index("<dt>Fencing token</dt>") < visible.index("<table")
     assert visible.index("<dt>Quorum</dt>") < visible.index("<table")
@@ -90,7 +94,9 @@ def test_report_defines_its_terms_and_groups_its_properties(html: str) -> None:
 def test_report_with_a_forged_definition_is_not_accepted(html: str, tmp_path: Path) -> None:
     stored = parse_report(html)
     forged = replace(stored.report, definitions=(Fact(about="Term", text="Any moment in time."),))
-    status, output = check_report(render_page(forged, stored.certificate, stored.measured), tmp_path)
+    status, output = check_report(
+        render_page(forged, stored.certificate, stored.measured, wording=stored.wording), tmp_path
+    )
     assert status != 0
     assert "- definitions" in output
 
@@ -98,7 +104,7 @@ def test_report_with_a_forged_definition_is_not_accepted(html: str, tmp_path: Pa
 def test_format_1_report_cannot_claim_to_be_from_this_build(tmp_path: Path) -> None:
     stored = parse_report(read_report("vote_forgotten"))
     forged = replace(stored.report, made_by=f"Oneleader {describe_build()}")
-    status, output = check_report(render_page(forged, b"", stored.measured), tmp_path)
+    status, output = check_report(render_page(forged, b"", stored.measured, wording=stored.wording), tmp_path)
     assert status == 1
     assert "the report has format 1" in output
 

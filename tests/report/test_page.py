@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.report.build import report_of
 from oneleader.report.collect import collect_inputs
+from oneleader.report.evidence import Evidence
 from oneleader.report.html import render_page
 from oneleader.report.markdown import escape_text, format_inline_code, render_markdown
 from oneleader.report.model import (
@@ -126,7 +127,7 @@ def test_timings_appear_only_at_end_of_page(report: Report) -> None:
 def test_unmodified_page_round_trips_and_verifies(attached: Report) -> None:
     found = parse_report(render_page(attached, b"certificate", MEASURED))
     assert (found.report, found.certificate, found.measured) == (attached, b"certificate", MEASURED)
-    doubts = compare_reports(found, attached, PROTOCOL)
+    doubts = compare_reports(found, attached, Evidence(PROTOCOL))
     assert not doubts.wrong
     assert not doubts.open
 
@@ -147,14 +148,14 @@ def test_edited_page_is_detected(report: Report, before: str, after: str) -> Non
     made = render_page(report, b"", MEASURED)
     edited = made.replace(before, after, 1)
     assert edited != made
-    wrong = compare_reports(parse_report(edited), report, PROTOCOL).wrong
+    wrong = compare_reports(parse_report(edited), report, Evidence(PROTOCOL)).wrong
     assert len(wrong) == 1
     assert "of the page says" in wrong[0]
 
 
 def list_forgery_problems(change: Callable[[Report], Report], report: Report) -> tuple[str, ...]:
     """What is found wrong with a page that was made of changed data."""
-    return compare_reports(parse_report(render_page(change(report), b"", ())), report, PROTOCOL).wrong
+    return compare_reports(parse_report(render_page(change(report), b"", ())), report, Evidence(PROTOCOL)).wrong
 
 
 def test_forged_claim_in_report_data_is_detected(report: Report) -> None:
@@ -169,14 +170,14 @@ def test_forged_claim_in_report_data_is_detected(report: Report) -> None:
 
 def test_report_from_another_build_is_accepted_if_its_claims_agree(report: Report) -> None:
     other = msgspec.structs.replace(report, made_by="Oneleader 1.2.3", runs=(replace(report.runs[0], chart=""),))
-    doubts = compare_reports(parse_report(render_page(other, b"", ())), report, PROTOCOL)
+    doubts = compare_reports(parse_report(render_page(other, b"", ())), report, Evidence(PROTOCOL))
     assert (doubts.wrong, doubts.open) == ((), ())
     assert doubts.unverified == (ENGINE_DEPENDENT["runs"],)
 
 
 def test_unknown_build_report_with_other_wording_is_not_confirmed(report: Report) -> None:
     other = msgspec.structs.replace(report, made_by="Oneleader 9.9", not_claimed=())
-    doubts = compare_reports(parse_report(render_page(other, b"", ())), report, PROTOCOL)
+    doubts = compare_reports(parse_report(render_page(other, b"", ())), report, Evidence(PROTOCOL))
     assert not doubts.wrong
     assert "Oneleader 9.9" in doubts.open[0]
 
@@ -207,30 +208,32 @@ def test_tolerated_crashes_are_compared_across_builds(report: Report) -> None:
     stated = ADDED_SECTIONS["compared"]
     page = render_page(replace(report, made_by="Oneleader 1.2.3", compared=stated), b"", ())
     computed = replace(report, compared=replace(stated, rows=(replace(TOLERATED, figures=("1",)),)))
-    assert compare_reports(parse_report(page), computed, PROTOCOL).open[1].startswith("compared")
+    assert compare_reports(parse_report(page), computed, Evidence(PROTOCOL)).open[1].startswith("compared")
 
 
 def test_reworded_report_is_confirmed_only_if_its_wording_was_released(report: Report, monkeypatch) -> None:
     phrases = load_wording().phrases | {"violation.one_leader_per_token": "split brain is possible"}
     wording = replace(load_wording(), phrases=phrases, page=load_wording().page.replace("Not claimed", "Limits"))
     page = render_page(replace(report, made_by="Oneleader 1.2.3"), b"", (), wording=wording)
-    assert compare_reports(parse_report(page), report, PROTOCOL).open
+    assert compare_reports(parse_report(page), report, Evidence(PROTOCOL)).open
     monkeypatch.setitem(RELEASED_ASSETS, "Oneleader 1.2.3", _hash_assets(page))
-    result = compare_reports(parse_report(page), report, PROTOCOL)
+    result = compare_reports(parse_report(page), report, Evidence(PROTOCOL))
     assert (result.wrong, result.open) == ((), ())
-    assert compare_reports(parse_report(page.replace("is possible", "is impossible", 1)), report, PROTOCOL).wrong
+    assert compare_reports(
+        parse_report(page.replace("is possible", "is impossible", 1)), report, Evidence(PROTOCOL)
+    ).wrong
 
 
 def test_template_in_a_received_page_is_not_run(report: Report) -> None:
     page = render_page(replace(report, made_by="Oneleader 1.2.3"), b"", ())
     edited = page.replace('"page":"', '"page":"{{ 1 // 0 }}')
     assert edited != page
-    assert compare_reports(parse_report(edited), report, PROTOCOL).open
+    assert compare_reports(parse_report(edited), report, Evidence(PROTOCOL)).open
 
 
 def test_unknown_statement_is_rejected(report: Report) -> None:
     page = render_page(report, b"", ()).replace('"kind":"claim.stamped"', '"kind":"claim.invented"')
-    assert compare_reports(parse_report(page), report, PROTOCOL).wrong
+    assert compare_reports(parse_report(page), report, Evidence(PROTOCOL)).wrong
 
 
 @pytest.mark.parametrize("damage", ["", "<html></html>", '"made_by":1', "base64"])

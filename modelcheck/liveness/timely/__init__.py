@@ -7,7 +7,7 @@ In a *timely run*, no fault occurs, every message arrives at once, and every tim
 The method is that of MaceMC (Killian and others, "Life, death, and the critical transition", NSDI 2007): take a random
 walk with faults, and test whether long runs without faults recover from its states. No number is bounded in those runs.
 
-`stalls` first looks for states from which every run fails. The reports of release 0.8.0 rely on exactly these runs. A
-`survey` then takes single runs with small delays and unaligned timers, and reads their clock. That yields the times of
-the outages, the stalls that lucky runs escape, endless messages, and the test of a deadline.
+`stalls` first looks for states from which every run fails. A `survey` then takes single runs with small delays and
+unaligned timers, and reads their clock. That yields the times of the outages, the stalls that lucky runs escape,
+endless messages, and the test of a deadline.
 """

@@ -42,14 +42,13 @@ def find_stalls(
     check_stop: Callable[[], None],
     seed: int = SEED,
     *,
-    measures: bool = True,
     excused: Container[str] = (),
 ) -> list[TimelyResult]:
     """Test some properties of a model whose initial state is valid. A dead end ends the test of all of them.
 
-    The test takes at least `steps` steps, and more as long as its walks find new kinds of local state. If it
-    `measures`, the outages of each `recovers` without a stall follow. The `excused` properties already have a run to
-    a stall that an input ends.
+    The test takes at least `steps` steps, and more as long as its walks find new kinds of local state. The outages
+    of each `recovers` without a stall follow. The `excused` properties already have a run to a stall that an input
+    ends.
     """
     cluster, rng, initial = Cluster(model), Random(seed), get_initial_state(model)
     tests = [_Test(Trials(cluster, claim), check_stop) for claim in claims]
@@ -77,7 +76,7 @@ def find_stalls(
         if any(test.is_dead_end for test in tests):
             break
     results = [test.conclude() for test in tests]
-    if not measures or any(test.is_dead_end for test in tests):
+    if any(test.is_dead_end for test in tests):
         return results
     share = steps * SURVEY_SHARE / max(sum(bool(test.samples) for test in tests), 1)
     for number, test in enumerate(tests):

@@ -50,17 +50,14 @@ def list_timely_findings(
     return tuple(result for result, _ in results if result.needs or result.trace is not None)
 
 
-def list_all_results(protocol: Protocol, run: RunContext, *, measures: bool) -> tuple[TimelyResult, ...]:
-    """Return the results for a report, with the outages if it `measures` them. Raises like `run.check`."""
-    is_known = not may_have_findings(protocol)
-    if not protocol.checks or (is_known and not measures):
+def list_all_results(protocol: Protocol, run: RunContext) -> tuple[TimelyResult, ...]:
+    """Return the results for a report, with the outages. Raises like `run.check`."""
+    if not protocol.checks:
         return ()
     targets = plan_timely_runs(protocol, protocol.checks, WalkScope(), Options())
-    if is_known:  # Only the times are of interest.
+    if not may_have_findings(protocol):  # Only the times are of interest.
         targets = islice(targets, 1)
-    return tuple(
-        result for result, _ in iter_timely_results(protocol, targets, Options().with_run(run), measures=measures)
-    )
+    return tuple(result for result, _ in iter_timely_results(protocol, targets, Options().with_run(run)))
 
 
 def iter_timely_results(
@@ -69,8 +66,6 @@ def iter_timely_results(
     options: Options,
     earlier: Sequence[TimelyResult] = (),
     seed: int = SEED,
-    *,
-    measures: bool = True,
 ) -> Iterator[tuple[TimelyResult, WalkViolation | None]]:
     """Yield the result of each property in each model, with its run in the lowest bounds that contain it.
 
@@ -83,7 +78,7 @@ def iter_timely_results(
         if not claims or report_bad_initial_state(target.model) is not None:
             continue
         options.run.report(f"{describe_sizes(target.model)}: testing liveness with realistic timing")
-        for result in _recall_or_test(target, claims, options, seed, frozenset(excused), measures=measures):
+        for result in _recall_or_test(target, claims, options, seed, frozenset(excused)):
             if result.trace is None:
                 yield result, None
                 continue
@@ -117,22 +112,14 @@ def measure_deadline(
 
 
 def _recall_or_test(
-    target: WalkTarget, claims: list[Property], options: Options, seed: int, excused: frozenset[str], *, measures: bool
+    target: WalkTarget, claims: list[Property], options: Options, seed: int, excused: frozenset[str]
 ) -> list[TimelyResult]:
     model, run = target.model, options.run
-    key = (
-        "simulation",
-        model,
-        tuple(claim.name for claim in claims),
-        target.steps,
-        seed,
-        tuple(sorted(excused)),
-        measures,
-    )
+    key = ("simulation", model, tuple(claim.name for claim in claims), target.steps, seed, tuple(sorted(excused)))
     shared = (model, model.protocol, *model.protocol.properties)
     results: list[TimelyResult] | None = recall(key, run, shared)
     if results is None:
-        results = find_stalls(model, claims, target.steps, run.check, seed, measures=measures, excused=excused)
+        results = find_stalls(model, claims, target.steps, run.check, seed, excused=excused)
         if all(result.trace is None for result in results):
             remember(key, results, run, shared)
     return sorted(results, key=lambda result: result.trace is not None and not result.is_stall)

@@ -75,6 +75,5 @@ def _shorten(searcher: Searcher, first: SearchResult, reduced: SearchResult, opt
         outcome, trace, remarks, _ = searcher.run(plain, options, states, reduced.outcome.violations[0])
         return TracedOutcome(outcome, trace)
 
-    steps = 0 if options.choice.is_repeatable else BRIEF_SHRINKING_STEPS  # A released report states the length.
-    outcome, trace = shorten_counterexample(reduced.outcome, reduced.trace, search, options.run, steps)
+    outcome, trace = shorten_counterexample(reduced.outcome, reduced.trace, search, options.run, BRIEF_SHRINKING_STEPS)
     return SearchResult(outcome, trace, remarks, first.resume_remarks)

@@ -70,5 +70,5 @@ def recall_check(protocol: Protocol, check: Check, options: Options) -> tuple[Ex
     found = tuple(EarlierRun(model, options).load() for model in models)
     if None in found:
         return None
-    request_constants_check(models, options.run, merges_orders=options.merges_orders)  # Each was stored on its own.
+    request_constants_check(models, options.run)  # Each was stored on its own.
     return tuple(filter(None, found))

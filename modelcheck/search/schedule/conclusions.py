@@ -144,7 +144,7 @@ class Conclusions:
     def _request_constants_check(self, verdict: Verdict, options: Options) -> None:
         if any(search.is_safe for search in verdict.explorations):
             models = [entry.model for entry in self._agenda.groups[len(self.verdicts)]]
-            request_constants_check(models, options.run, merges_orders=options.merges_orders)
+            request_constants_check(models, options.run)
 
     def _publish(self, verdict: Verdict) -> None:
         self.verdicts.append(verdict)

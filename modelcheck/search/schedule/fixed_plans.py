@@ -1,8 +1,4 @@
-"""The plans with which `report --check` repeats the checks of released reports.
-
-They share no row, condition or stage entry with `plan`. Do not edit them: a report that needs another order gets a new
-table.
-"""
+"""The plans without CPU budgets, whose results do not depend on the speed of the machine."""
 
 from __future__ import annotations
 
@@ -92,7 +88,7 @@ _FINAL_STAGES = (
 )
 
 MODEL_BY_MODEL: Plan = (Round(lambda agenda: agenda.declared_tasks, _FINAL_STAGES, must_finish=True),)
-"""The plan of the reports of releases up to 0.7.0. It also suits commands that need every result in any case."""
+"""The plan for a command that needs every result in any case."""
 
 REPEATABLE: Plan = (
     Round(_select_until_costly, _QUICK_STAGES),
@@ -100,4 +96,4 @@ REPEATABLE: Plan = (
     Round(_select_tiny_clusters, _QUICK_STAGES),
     *MODEL_BY_MODEL,
 )
-"""The plan of later reports. It has no CPU budgets, so that a reader gets the same results on any machine."""
+"""The plan of a report. It has no CPU budgets, so that a reader gets the same results on any machine."""

@@ -94,7 +94,7 @@ def _write_report(
                 protocol, context, REFUTATIONS in requested_parts, options, extended, listener
             ) as certify,
         ):
-            report, certificate, measured = build_report(
+            built = build_report(
                 protocol, requested_parts, certify, context, given=request.given, author=author, on_result=on_result
             )
     except ConfigError as problem:
@@ -103,7 +103,8 @@ def _write_report(
         command = _format_prove_command(request)
         fail(f"--clauses: a run violates the clause `{clause}`; correct or remove it. To see the run: {command}")
     context.report(f"writing {out}")
-    content = _render(form, report, certificate, measured)
+    report = built.report
+    content = _render(form, report, built.certificate, built.measured)
     write_bytes(out, content)
     if out.is_file():
         with handle_output_errors():

@@ -10,7 +10,6 @@ from oneleader.api.generating import GeneratedPackage, generate_and_validate
 from oneleader.cli.options.nodes import SimulateOptions
 from oneleader.cli.shared.given_option import split_given
 from oneleader.codegen.python.expressions import UnsupportedConstructError
-from oneleader.codegen.python.module import find_given_constant
 from oneleader.given_values import format_given
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
@@ -18,17 +17,13 @@ from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.report.build import COMPARISON, MISTAKES, NODE, SIMULATION
 from oneleader.report.certificates import read_records
 from oneleader.report.collect import CertificateArchive, ProverResult, ProverViolation
-from oneleader.report.model import FIRST_FORMAT_WITH_SHARED_EVIDENCE, FORMAT, Report
 from oneleader.report.mutations import run_mutation_testing
 from oneleader.report.optional_sections import Extras, Node
 from oneleader.report.subject import MAX_COMPARED_NODES, NODE_COUNTS, Cluster, Subject
 from oneleader.sizing.compare.requirements import find_objection
-from oneleader.spec.analysis.constants import find_constant_quorum
 from oneleader.spec.protocol import Protocol
 
 ProgressCallback = Callable[[str], None]
-FIRST_FORMAT_WITH_CONSTANTS = 3
-"""Reports in earlier formats have no simulation or comparison for a spec with `given` constants."""
 
 
 def try_generate_node(protocol: Protocol, jobs: int | None = None) -> GeneratedPackage | str:
@@ -47,31 +42,10 @@ def try_generate_node(protocol: Protocol, jobs: int | None = None) -> GeneratedP
         return str(problem)
 
 
-def try_generate_node_as_author(report: Report, protocol: Protocol, jobs: int) -> GeneratedPackage | str:
-    """Do the same as `try_generate_node`, but only for specs that the release which wrote a report could generate."""
-    if report.format == 1 and find_given_constant(protocol) is not None:
-        return "code generation did not support `given` constants"
-    quorum = find_constant_quorum(protocol)
-    if report.made_by.startswith("Oneleader 0.4.0 ") and not report.node and quorum is not None and quorum.kind:
-        # That release misread such a quorum, and so rejected correct code.
-        node = try_generate_node(protocol, jobs)
-        return node if isinstance(node, str) else "the generated code could not be proved equivalent to the spec"
-    return try_generate_node(protocol, jobs)
-
-
-def find_unavailable_sections(
-    protocol: Protocol, emitted: GeneratedPackage | str, report_format: int = FORMAT, *, predates_tests: bool = False
-) -> dict[str, str]:
-    """Return the parts of a report in `report_format` that this spec cannot have, each with the reason."""
-    reasons = {}
-    if isinstance(emitted, str):
-        reasons = dict.fromkeys((NODE, SIMULATION, COMPARISON), emitted)
-    if report_format < FIRST_FORMAT_WITH_CONSTANTS and find_given_constant(protocol) is not None:
-        reasons.setdefault(SIMULATION, "this spec has `given` constants, which `simulate` does not support")
-        reasons[COMPARISON] = "this spec has `given` constants, which `compare` does not support"
-    if predates_tests and protocol.timed:
-        reasons[COMPARISON] = "this spec has a `timed` declaration, which `compare` does not support"
-    elif objection := find_objection(protocol):
+def find_unavailable_sections(protocol: Protocol, emitted: GeneratedPackage | str) -> dict[str, str]:
+    """Return the parts of a report that this spec cannot have, each with the reason."""
+    reasons = dict.fromkeys((NODE, SIMULATION, COMPARISON), emitted) if isinstance(emitted, str) else {}
+    if objection := find_objection(protocol):
         reasons[COMPARISON] = f"this spec {objection}"
     return reasons
 
@@ -104,7 +78,6 @@ def compute_optional_sections(
     run: RunContext,
     given: tuple[str, ...] = (),
     proved: ProverResult = None,
-    report_format: int = FORMAT,
 ) -> Extras:
     """Run the simulation, comparison and mutation tests that `parts` requests. Exit if one cannot be run.
 
@@ -143,7 +116,7 @@ def compute_optional_sections(
             timers=subject.timers,
             given=split_given(given),
             context=run,
-            proofs=proofs if report_format >= FIRST_FORMAT_WITH_SHARED_EVIDENCE else None,
+            proofs=proofs,
             progress=run.labelled("comparison").report,
             floods=False,  # A reader repeats the comparison, and must get the same bounds.
         ).comparison

@@ -5,7 +5,6 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 from typing import NoReturn
 
@@ -23,8 +22,7 @@ from oneleader.cli.output.console import (
     print_prose,
     read,
 )
-from oneleader.cli.reporting.build import build_report
-from oneleader.cli.reporting.sections import try_generate_node_as_author
+from oneleader.cli.reporting.build import BuiltReport, build_report
 from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.earlier_runs import disable_reuse
 from oneleader.modelcheck.base.run import RunContext
@@ -35,15 +33,12 @@ from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.report.archive import InvalidArchiveError
 from oneleader.report.certificates import RecheckSummary, recheck_archive
 from oneleader.report.changes import is_authentic
-from oneleader.report.claims import HASH_DIGITS
+from oneleader.report.claims import HASH_DIGITS, list_findings
 from oneleader.report.collect import ProverResult, ProverViolation
 from oneleader.report.earlier.errata import CERTIFICATE, Erratum, find_errata, list_changed_parts
-from oneleader.report.earlier.weaker_results import list_undecided_claims, restrict_evidence
+from oneleader.report.earlier.scope import StatedScope, list_unrecorded_inputs
+from oneleader.report.earlier.weaker_results import list_undecided_claims
 from oneleader.report.model import (
-    FIRST_FORMAT_WITH_DESIGN,
-    FIRST_FORMAT_WITH_SHARED_EVIDENCE,
-    FIRST_FORMAT_WITH_SUBJECT,
-    NO_INPUTS,
     Baseline,
     Report,
 )
@@ -115,8 +110,13 @@ def check_report(request: ReportOptions) -> NoReturn:
             )
         if rechecked is not None and not rechecked.found.open:
             context.keep("certificate", "the certificate is valid, but the claims of the report are not verified yet")
-        computed = _compute_again(received, protocol, rechecked, context)
-        result = compare_reports(received, computed, protocol)
+        scope = StatedScope(stored, received.wording)
+        built = _compute_again(received, protocol, rechecked, scope, context)
+        result = compare_reports(received, built.report, built.evidence)
+        if result.wrong and scope.may_need_thorough_search(built.report):
+            built = _compute_again(received, protocol, rechecked, replace(scope, is_thorough=True), context)
+            result = compare_reports(received, built.report, built.evidence)
+        computed = built.report
         if result.wrong:
             parts = list_changed_parts(stored, computed, protocol, result.wrong)
             errata = find_errata(received, protocol, parts)
@@ -129,7 +129,7 @@ def check_report(request: ReportOptions) -> NoReturn:
             _print_findings(stored, NOT_CONFIRMED, unconfirmed)
             raise Exit(OPEN)
         with handle_output_errors():
-            print_prose(*_describe_success(received, computed, rechecked, result.unverified))
+            print_prose(*_describe_success(received, built, rechecked, result.unverified))
         raise Exit(0)
 
 
@@ -152,8 +152,12 @@ def _is_same_spec(expected: Protocol, source: Source, made_by: str) -> bool:
 
 
 def _compute_again(
-    received: ReceivedReport, protocol: Protocol, rechecked: RecheckSummary | None, context: RunContext
-) -> Report:
+    received: ReceivedReport,
+    protocol: Protocol,
+    rechecked: RecheckSummary | None,
+    scope: StatedScope,
+    context: RunContext,
+) -> BuiltReport:
     """Return the report that follows from the received one's spec, certificate and options."""
     stored = received.report
     proved: ProverResult = None if rechecked is None else rechecked.certified
@@ -161,18 +165,15 @@ def _compute_again(
         if isinstance(stored.violation, str):
             proved = ProverViolation(replay_violation(stored.violation, protocol), stored.violation)
         return build_report(
-            replace(protocol, has_early_argument_bounds=received.has_early_argument_bounds),
+            protocol,
             frozenset(stored.asked),
             lambda *_: proved,
             context,
             __version__ if is_this_build(stored.made_by) else received.version or __version__,
-            partial(try_generate_node_as_author, stored),
-            stored.format,
             stored.given or (),
-            stored.author_inputs if stored.format >= FIRST_FORMAT_WITH_DESIGN else NO_INPUTS,
-            method=received.check_method,
-            restrict=partial(restrict_evidence, stored),
-        )[0]
+            scope.author,
+            scope=scope,
+        )
     except InvalidViolationError as problem:
         _reject(stored, [f"violation: {problem}"])
     except ConfigError as problem:
@@ -241,14 +242,17 @@ def _print_findings(stored: Report, verdict: str, findings: Sequence[str], errat
 
 
 def _describe_success(
-    received: ReceivedReport, computed: Report, rechecked: RecheckSummary | None, differing: Sequence[str]
+    received: ReceivedReport, built: BuiltReport, rechecked: RecheckSummary | None, differing: Sequence[str]
 ) -> Iterator[str]:
     """Yield the verdict. The gaps are those of this version, so they include any that an earlier one omitted."""
     stored, width = received.report, measure_terminal(sys.stdout)
     caveat = ", except for details that were not verified" if differing else ""
     yield f"{_name_spec(stored)}: the report holds{caveat}"
     yield f"  {sanitize_line(received.wording.format(stored.claims[0].text))}"
-    yield from summarize_report(computed, width)
+    yield from summarize_report(built.report, width)
+    stated = list(list_findings(built.evidence))
+    further = [finding for finding in list_findings(built.found) if finding not in stated]
+    yield from format_list("Outside the scope of the report, this version finds", further, width)
     yield from format_list("Verified", _list_verified(stored, rechecked), width)
     if rechecked is not None:
         yield from (f"  {sanitize_line(line)}" for line in rechecked.found.method if line.startswith(NOT_VERIFIED))
@@ -279,9 +283,6 @@ def _list_unverifiable(received: ReceivedReport) -> Iterator[str]:
         yield "the author's notes"
     if inputs.settings is not None:
         yield "that the nodes run with the configuration"
-        if received.report.format < FIRST_FORMAT_WITH_SUBJECT:
-            yield "that it lists the spec's `actions`, or any other key that this format does not record"
     if inputs.baseline is not None and not inputs.baseline.is_built_in:
         yield "that the baseline is an earlier version"
-    if inputs.baseline is not None and received.report.format < FIRST_FORMAT_WITH_SHARED_EVIDENCE:
-        yield "that the changes keep the baseline's guarantees, which this format does not state"
+    yield from list_unrecorded_inputs(received.report)

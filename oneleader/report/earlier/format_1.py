@@ -11,9 +11,8 @@ from oneleader.modelcheck.proof.trusted.certificate.legacy_v2 import describe_ti
 from oneleader.modelcheck.semantics.handlers import UNREACHABLE_REACHED
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.report.assumptions import state_timing
-from oneleader.report.build import COMPARISON
-from oneleader.report.model import Fact, OmittedSection, QuotableClaim, Report, Statement, state
-from oneleader.report.wording import load_wording
+from oneleader.report.earlier.wordings import load_wording_for, restrict_to_wording
+from oneleader.report.model import Fact, QuotableClaim, Report, Statement, state
 from oneleader.spec.protocol import Protocol
 
 SIZES_ADDED_LATER = re.compile(r"^1 [^;]+; 2 [^;]+; (?=3 )")
@@ -30,13 +29,12 @@ def convert_quotations(report: Report, protocol: Protocol) -> Report:
         node=node,
         claims=tuple(map(_convert_initialization_error, report.claims)),
         assumptions=tuple(_convert_timing(report.assumptions, protocol)),
-        left_out=tuple(_convert_omission(omitted, protocol) for omitted in report.left_out),
     )
 
 
 def _convert_initialization_error(claim: QuotableClaim) -> QuotableClaim:
-    wording = load_wording(1)
-    text = wording.format(wording.restrict(claim.text))
+    wording = load_wording_for(1)
+    text = wording.format(restrict_to_wording(claim.text, wording))
     if "initialization fails: " in text:
         text = text.replace("initialization fails: ", "the initial state cannot be made: ", 1)
         text = text.replace(UNREACHABLE_REACHED, "this place is reached").replace(
@@ -54,28 +52,3 @@ def _convert_timing(assumptions: tuple[Fact, ...], protocol: Protocol) -> Iterat
     for line in describe_time(with_time(protocol, protocol.network, protocol.faults).clocks, protocol.faults):
         yield Fact(about=time, text=state_timing(line.removeprefix("time: ")))
     yield from (fact for fact in assumptions if fact.about == fairness)
-
-
-def _convert_omission(omitted: OmittedSection, protocol: Protocol) -> OmittedSection:
-    what = omitted.what
-    if not isinstance(what, Statement) or "reason" not in what.values:
-        return omitted
-    reason = next(_list_reasons(protocol, omitted.part), what.values["reason"])
-    return replace(omitted, what=replace(what, values=what.values | {"reason": reason}))
-
-
-def _list_reasons(protocol: Protocol, part: str) -> Iterator[str]:
-    """Yield the reasons why a spec could not have a section."""
-    if part == COMPARISON and protocol.timed:
-        yield "this is a spec with time, and clusters of such are not compared"
-    if part == COMPARISON and protocol.leader is None:
-        yield "this says of nobody that it leads, and so there is no election to compare"
-    for handler in protocol.handlers:
-        if handler.waits:
-            yield f"none is emitted from a message that waits, on line {handler.span.line}: a node takes what arrives"
-        for choice in handler.choices:
-            yield f"none is emitted from the choice on line {choice.span.line}: nothing tells a node which one to take"
-    for kind in protocol.kinds:
-        for variable in kind.variables:
-            if variable.given is not None:
-                yield f"none is emitted from `{variable.name}`: nothing tells a node what it is given"

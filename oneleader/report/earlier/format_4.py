@@ -13,15 +13,16 @@ from oneleader.report.changes import build_changes_section
 from oneleader.report.evidence import Evidence
 from oneleader.report.model import (
     DeploymentSection,
+    Fact,
     QuotableClaim,
     Report,
     ScenarioSection,
     Statement,
     Text,
-    ToleranceSection,
     get_kind,
     state,
 )
+from oneleader.report.phrases import quote_names
 from oneleader.report.scenario import build_small_model, draw_chart
 from oneleader.report.subject import Subject
 from oneleader.report.tolerance import tabulate_clusters
@@ -32,7 +33,22 @@ QUALIFIERS = {"claim.assuming": "claim", "guarantee.with_actions": "guarantee"}
 """The statements that add a condition to another one, each with the name of that other one."""
 
 
-def draw_earlier_chart(protocol: Protocol) -> ScenarioSection | None:
+def convert_to_format_4(report: Report, evidence: Evidence) -> Report:
+    protocol, changes, holds = evidence.protocol, report.changes, report.standing.holds
+    clusters = Subject(protocol, evidence.deployment).list_clusters(with_examples=False)
+    return replace(
+        report,
+        claims=_convert_claims(report.claims),
+        not_claimed=tuple(_convert_limits(report.not_claimed)),
+        assumptions=tuple(_convert_disks(report.assumptions, protocol)),
+        changes=changes and build_changes_section(changes.baseline, report.spec.text, joins_handlers=True),
+        deployment=report.deployment and _remove_later_settings(report.deployment),
+        scenario=_draw_chart(protocol) if holds else None,
+        tolerance=tabulate_clusters(evidence, clusters) if holds else None,
+    )
+
+
+def _draw_chart(protocol: Protocol) -> ScenarioSection | None:
     return None if protocol.leader is None else draw_chart(protocol, build_small_model(protocol), _find_enumeration)
 
 
@@ -40,25 +56,20 @@ def _find_enumeration(_: Protocol, kind: ProcessKind) -> str | None:
     return next((variable.name for variable in kind.variables if isinstance(variable.type, EnumType)), None)
 
 
-def tabulate_earlier_clusters(evidence: Evidence) -> ToleranceSection | None:
-    return tabulate_clusters(
-        evidence, Subject(evidence.protocol, evidence.deployment).list_clusters(with_examples=False)
-    )
-
-
-def remove_later_settings(section: DeploymentSection) -> DeploymentSection:
+def _remove_later_settings(section: DeploymentSection) -> DeploymentSection:
     return replace(section, rows=tuple(row for row in section.rows if get_kind(row.name) != "setting.key"), warnings=())
 
 
-def convert_statements(report: Report) -> Report:
-    """Return the report with the claims, the limits and the differences of format 4."""
-    changes = report.changes
-    return replace(
-        report,
-        claims=_convert_claims(report.claims),
-        not_claimed=tuple(_convert_limits(report.not_claimed)),
-        changes=changes and build_changes_section(changes.baseline, report.spec.text, joins_handlers=True),
-    )
+def _convert_disks(assumptions: tuple[Fact, ...], protocol: Protocol) -> Iterator[Fact]:
+    """List the constants among the variables that are written to disk."""
+    disks, messages = state("topic.disks"), state("topic.messages")
+    for fact in assumptions:
+        if fact.about != disks:
+            yield fact
+        if fact.about == messages:
+            for kind in protocol.kinds:
+                if durable := quote_names(variable.name for variable in kind.variables if variable.durable):
+                    yield Fact(about=disks, text=state("assumption.disks", kind=kind.name, variables=durable))
 
 
 def _convert_claims(claims: tuple[QuotableClaim, ...]) -> tuple[QuotableClaim, ...]:

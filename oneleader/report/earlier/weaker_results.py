@@ -50,8 +50,25 @@ def restrict_evidence(stored: Report, evidence: Evidence) -> Evidence:
         for verdict in evidence.verdicts
     )
     if not is_this_build(stored.made_by):
-        verdicts = (_shorten_links(verdict, stored) for verdict in verdicts)
+        verdicts = (_keep_tests(_shorten_links(verdict, stored), stored) for verdict in verdicts)
     return replace(evidence, verdicts=tuple(verdicts))
+
+
+def _keep_tests(verdict: Verdict, stored: Report) -> Verdict:
+    """Call a property only tested in each search in which the report does."""
+    rows = next((check.explored for check in stored.checks if check.name == verdict.check), ())
+
+    def weaken(search: Exploration, row: ExplorationRow) -> Exploration:
+        tested = {heading for heading, line in pairwise(row.figures) if line.strip().startswith("only tested")}
+        entries = (
+            replace(e, result=Result.TESTED) if e.result is Result.HOLDS and f"{e.kind} {e.name}:" in tested else e
+            for e in search.properties
+        )
+        return replace(search, properties=tuple(entries))
+
+    if len(rows) != len(verdict.explorations):
+        return verdict
+    return replace(verdict, explorations=tuple(map(weaken, verdict.explorations, rows)))
 
 
 def _shorten_links(verdict: Verdict, stored: Report) -> Verdict:
@@ -136,7 +153,14 @@ def restrict_tolerance(stored: ToleranceSection, computed: ToleranceSection, pro
 
 
 def _is_less_certain(stored: Text, computed: Text) -> bool:
-    """Return whether two remarks are equal, except that the stored one may only assume a necessary condition."""
+    """Return whether two remarks are equal, except that the stored one may only assume a necessary condition.
+
+    It may also have lower bounds on arguments, as the searches of another release can.
+    """
+    if get_kind(stored) == get_kind(computed) == "tolerance.arguments":
+        stated, own = (msgspec.json.encode(remark).decode() for remark in (stored, computed))
+        limits = zip(LIMIT.findall(stated), LIMIT.findall(own), strict=False)
+        return LIMIT.sub("", stated) == LIMIT.sub("", own) and all((len(a), a) <= (len(b), b) for a, b in limits)
     old, new = (CERTAINTY.split(msgspec.json.encode(remark).decode()) for remark in (stored, computed))
     return len(old) == len(new) and all(a == b or a == "assuming" for a, b in zip(old, new, strict=True))
 

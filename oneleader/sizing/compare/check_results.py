@@ -109,7 +109,7 @@ def _check_models(protocol: Protocol, row: Row, sizes: tuple[int, ...], options:
     raise_if_interrupted(worst)
     is_safe = len(explorations) == len(models) and all(item.is_safe for item in explorations)
     if is_safe:
-        request_constants_check(models, options.run, merges_orders=True)
+        request_constants_check(models, options.run)
     return CheckSummary(
         outcome.states if outcome is not None else 0,
         outcome is not None and outcome.status is Status.EXHAUSTED,

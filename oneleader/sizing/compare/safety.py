@@ -96,7 +96,7 @@ def search_briefly(protocol: Protocol, row: Row, sizes: tuple[int, ...], options
             return _report_violation(replace(UNCHECKED, engine=last.engine), last)
     summary = replace(UNCHECKED, engine=searches[0].engine)
     if not (unfinished := [search for search in searches if not search.is_safe]):
-        request_constants_check(models, options.run, merges_orders=True)
+        request_constants_check(models, options.run)
         return replace(summary, is_whole=True, safety=SafetyScope())
     steps = min(map(_count_checked_steps, unfinished))
     return replace(summary, safety=SafetyScope(steps=steps) if steps else None)
@@ -172,7 +172,7 @@ def _search(protocol: Protocol, row: Row, options: Options, *, must_finish: bool
         if searches[-1].answer is Answer.VIOLATED or (must_finish and searches[-1].answer is Answer.UNKNOWN):
             break
     else:
-        request_constants_check(models, options.run, merges_orders=options.merges_orders)
+        request_constants_check(models, options.run)
     return searches
 
 

@@ -119,9 +119,8 @@ def test_report_for_violated_spec_exits_with_1(tmp_path: Path) -> None:
     assert (tmp_path / "found").read_text().startswith("## half&#95;is&#95;enough: violated\n")
 
 
-def test_only_earlier_formats_omit_simulation_and_comparison_for_given_constants() -> None:
+def test_spec_with_given_constants_has_a_simulation_and_a_comparison() -> None:
     assert find_unavailable_sections(api.load("priority"), Mock()) == {}
-    assert set(find_unavailable_sections(api.load("priority"), Mock(), 2)) == {SIMULATION, COMPARISON}
 
 
 def test_report_check_refuses_a_pdf(tmp_path: Path) -> None:

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from oneleader import __version__
 from oneleader.cli.reporting import verify as report_verify
+from oneleader.report.evidence import Evidence
 from oneleader.report.html import render_page
 from oneleader.report.markdown import render_markdown
 from oneleader.report.model import DiffLine, Report, state
@@ -113,7 +114,7 @@ FORGERIES: dict[str, Callable[[Report], Report]] = {
 def test_forged_section_is_not_accepted(received: ReceivedReport, section: str, author: str) -> None:
     forged = replace(FORGERIES[section](received.report), made_by=author or received.report.made_by)
     page = parse_report(render_page(forged, received.certificate, ()))
-    result = compare_reports(page, received.report, check(Source("one_vote.elect", SPEC))[0])
+    result = compare_reports(page, received.report, Evidence(check(Source("one_vote.elect", SPEC))[0]))
     assert any(line.startswith(section) for line in (result.open if author else result.wrong))
 
 
@@ -124,14 +125,14 @@ def test_report_cannot_hide_lost_guarantees_behind_an_earlier_format(received: R
 
 
 def test_what_another_solver_chooses_does_not_decide_the_verdict(received: ReceivedReport) -> None:
-    report, protocol = received.report, check(Source("one_vote.elect", SPEC))[0]
+    report, evidence = received.report, Evidence(check(Source("one_vote.elect", SPEC))[0])
     clauses = tuple(replace(clause, fails=None, remark="None was found.") for clause in report.proofs[0].clauses)
     node = replace(report.node, values=report.node.values | {"solver": "z3 1.0"})
     other = replace(report, tools=("z3 1.0",), node=node, proofs=(replace(report.proofs[0], clauses=clauses),))
-    result = compare_reports(received, other, protocol)
+    result = compare_reports(received, other, evidence)
     assert (result.wrong, result.open, len(result.unverified)) == ((), (), 1)
     for edit in ({"not_claimed": ()}, {"node": replace(node, values=node.values | {"sizes": "2 nodes"})}):
-        assert compare_reports(received, replace(other, **edit), protocol).wrong
+        assert compare_reports(received, replace(other, **edit), evidence).wrong
 
 
 def test_printed_page_has_the_whole_diff_and_the_build(received: ReceivedReport) -> None:

@@ -11,6 +11,7 @@ from oneleader.modelcheck.analysis.compared_constants import find_thresholds
 from oneleader.modelcheck.analysis.reductions import compute_reductions
 from oneleader.modelcheck.native.compilation.tiers import plan_tiers
 from oneleader.modelcheck.native.generation.emit import emit
+from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, explore, plan_models
 from oneleader.modelcheck.semantics.initial_states import close_gaps
@@ -36,7 +37,7 @@ ALL = 21
 
 def list_models(extra: str, *, merges: bool = True) -> list[Model]:
     protocol = api.parse(TEXT.format(extra))
-    return plan_models(protocol, protocol.checks[0], Options(merges_orders=merges))
+    return build_models(protocol, protocol.checks[0], Options(), merges_orders=merges)
 
 
 def observe(model: Model) -> object:

@@ -109,7 +109,4 @@ def test_every_flag_of_a_declaration_is_compared():
         return transform_tree(protocol, lambda node: flipped if node is target else node)
 
     assert (ir.Property, "quorum_is_own") in flags
-    # No text sets this flag. `report --check` does, so the source check must accept both of its values.
-    assert not protocol.has_early_argument_bounds
-    assert not is_mismatch(flip(flags.pop((ir.Protocol, "has_early_argument_bounds")), "has_early_argument_bounds"))
     assert [(cls, name) for (cls, name), node in flags.items() if not is_mismatch(flip(node, name))] == []

@@ -11,6 +11,7 @@ from jsonschema import Draft202012Validator
 from oneleader import api
 from oneleader.api.comparing import CompareResult
 from oneleader.modelcheck.liveness.models.needs import OLD_MESSAGES, Need
+from oneleader.report.earlier.wordings import restrict_to_wording
 from oneleader.report.model import ToleranceRow, ToleranceSection, get_kind, state
 from oneleader.report.tolerance import _describe_crashes
 from oneleader.report.verify import parse_report
@@ -99,5 +100,5 @@ def test_report_has_a_row_that_an_earlier_wording_omits():
     assert rows[-1] == ToleranceRow(title=state("tolerance.crashes_without_inputs"), cells=("0", "1"))
     page = extract(V0_7_0 / "errata.tar.xz") / "napping.html"
     earlier = parse_report(page.read_text(encoding="utf-8")).wording
-    kept = earlier.restrict(ToleranceSection(columns=("3", "5"), rows=rows, remarks=())).rows
+    kept = restrict_to_wording(ToleranceSection(columns=("3", "5"), rows=rows, remarks=()), earlier).rows
     assert [get_kind(row.title) for row in kept] == ["tolerance.crashes", "tolerance.evidence"]

@@ -19,20 +19,16 @@ class ScheduleProver:
             on the gap between two terms. It is unsound with rebased numbers, where a bound limits only such gaps.
         lemmas: The checked protocol with further invariants. If the proof fails without them, it uses those that a
             search confirms within the bounds.
-        calls_inputs: Whether to attempt a proof that calls inputs.
     """
 
     assumes_bounds: bool = False
     lemmas: Protocol | None = None
-    calls_inputs: bool = True
 
     def __call__(
         self, model: Model, claim: Property, run: RunContext = DEFAULT_RUN, inputs: frozenset[str] = frozenset()
     ) -> bool:
         from oneleader.modelcheck.proof.search.recovery.bounded import add_verified_lemmas, prove_recovers
 
-        if inputs and not self.calls_inputs:
-            return False
         prove = partial(prove_recovers, claim=claim, assumes_bounds=self.assumes_bounds, inputs=inputs, run=run)
         if prove(model):
             return True

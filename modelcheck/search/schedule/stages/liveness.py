@@ -6,6 +6,7 @@ from contextlib import suppress
 from functools import partial
 
 from oneleader.modelcheck.analysis.reductions import PARTIAL_ORDER
+from oneleader.modelcheck.base.budgets import SMALL_SIZE
 from oneleader.modelcheck.base.outcome import raise_if_interrupted
 from oneleader.modelcheck.liveness.check import CheckpointSettings, check_liveness
 from oneleader.modelcheck.liveness.searches.recovers import RecoveryProver, try_proof
@@ -34,7 +35,8 @@ def check_property(task: Task, claim: Property, options: Options) -> LivenessChe
         prover=_choose_prover(options),
         is_large=task.has_many_states,
         may_reduce=_may_reduce(task, options),
-        recovery_budget=options.recovery_budget if max(model.sizes) >= options.min_tested_size else 0,
+        # A test can miss a rare dead end, so a small cluster is searched in full.
+        recovery_budget=options.recovery_budget if max(model.sizes) > SMALL_SIZE else 0,
         may_abstract=options.choice.over_approximates,
     )
     return LivenessCheck(model, result, tuple(remarks))

@@ -20,8 +20,9 @@ from oneleader.modelcheck.liveness.searches.bounded_response import check_bounde
 from oneleader.modelcheck.liveness.searches.recovers import check_recovers
 from oneleader.modelcheck.proof.search.recovery.bounded import _list_results
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
+from oneleader.report.earlier.wordings import load_wording_for
+from oneleader.report.evidence import Evidence
 from oneleader.report.verify import compare_reports, parse_report
-from oneleader.report.wording import load_wording
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
@@ -279,7 +280,7 @@ def test_report_states_the_need_and_rejects_a_report_that_omits_it(tmp_path: Pat
     earlier = replace(
         received,
         report=msgspec.structs.replace(received.report, made_by="Oneleader 0.2.0", format=2),
-        wording=load_wording(2),
+        wording=load_wording_for(2),
     )
-    (problem,) = compare_reports(earlier, received.report, parse(CORDON)).wrong
+    (problem,) = compare_reports(earlier, received.report, Evidence(parse(CORDON))).wrong
     assert "`cordon`" in problem

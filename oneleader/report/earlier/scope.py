@@ -1,0 +1,95 @@
+"""Read from a stored report what it covers, so that today's methods verify that and no more."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+
+from oneleader.build_id import is_this_build
+from oneleader.modelcheck.liveness.results import TimelyResult
+from oneleader.modelcheck.search.verdict import Result
+from oneleader.report.earlier.bounds import apply_stated_bounds
+from oneleader.report.earlier.formats import (
+    FIRST_FORMAT_WITH_DESIGN,
+    FIRST_FORMAT_WITH_LOSSES,
+    FIRST_FORMAT_WITH_SUBJECT,
+)
+from oneleader.report.earlier.omissions import find_stated_omissions
+from oneleader.report.earlier.weaker_results import restrict_evidence
+from oneleader.report.evidence import Evidence
+from oneleader.report.model import NO_INPUTS, AuthorInputs, ClaimStatus, Report, Statement
+from oneleader.report.scope import Scope
+from oneleader.report.subject import Subject
+from oneleader.report.wording import Wording
+from oneleader.spec.protocol import Check, Protocol
+
+TIMELY_FINDING = "not_claimed.real_timers"
+
+
+@dataclass(frozen=True)
+class StatedScope(Scope):
+    """The scope of a stored report. Its `wording` shows which kinds of results its author could state."""
+
+    stored: Report
+    wording: Wording
+    is_thorough: bool = False
+
+    @property
+    def author(self) -> AuthorInputs:
+        return self.stored.author_inputs if self.stored.format >= FIRST_FORMAT_WITH_DESIGN else NO_INPUTS
+
+    def counts_crashes(self) -> bool:
+        return self.stored.format >= FIRST_FORMAT_WITH_SUBJECT
+
+    def list_checks(self, protocol: Protocol) -> tuple[Check, ...]:
+        if is_this_build(self.stored.made_by):
+            return protocol.checks
+        return tuple(apply_stated_bounds(check, self.stored, protocol) for check in protocol.checks)
+
+    def list_omissions(self, protocol: Protocol) -> Mapping[str, str]:
+        return find_stated_omissions(self.stored, protocol)
+
+    def narrow_subject(self, subject: Subject) -> Subject:
+        return subject if self.stored.format >= FIRST_FORMAT_WITH_SUBJECT else replace(subject, deployment=None)
+
+    def narrow_evidence(self, evidence: Evidence) -> Evidence:
+        timely = [result for result in evidence.timely if self._covers_test(result)]
+        dropped = [result.trace for result in evidence.timely if result not in timely and result.trace is not None]
+        if "claim.outages" not in self.wording.phrases:
+            timely = [replace(result, times=None) for result in timely]
+        further = tuple(refuted for refuted in evidence.further if refuted.trace not in dropped)
+        return restrict_evidence(self.stored, replace(evidence, timely=tuple(timely), further=further))
+
+    def _covers_test(self, result: TimelyResult) -> bool:
+        """Return whether the report has to agree with the result of a test with realistic timing."""
+        if TIMELY_FINDING not in self.wording.phrases:
+            return False
+        if "claim.outages" in self.wording.phrases or result.is_certain:
+            return True
+        # An author who measured no outages took fewer runs, and may have missed what only some runs show.
+        gaps = (gap for gap in self.stored.not_claimed if isinstance(gap, Statement) and gap.kind == TIMELY_FINDING)
+        stated = [gap.values.get("name") for gap in gaps] + list(_list_violated(self.stored))
+        return result.claim.name in stated
+
+    def may_need_thorough_search(self, computed: Report) -> bool:
+        """Return whether the cheapest methods may have stopped at another violation, or have only tested a result."""
+        stored = self.stored
+        if self.is_thorough or is_this_build(stored.made_by):
+            return False
+        is_tested = any("tested" in check.answer for check in computed.checks)
+        return stored.standing is computed.standing is ClaimStatus.REFUTED or (
+            is_tested and not any("tested" in check.answer for check in stored.checks)
+        )
+
+
+def _list_violated(report: Report) -> Iterator[str]:
+    return (row.name for row in report.properties if row.answer == Result.VIOLATED.value)
+
+
+def list_unrecorded_inputs(stored: Report) -> Iterator[str]:
+    """Yield what a reader cannot verify about the author's inputs, because the report's format does not record it."""
+    inputs = stored.author_inputs
+    if inputs.settings is not None and stored.format < FIRST_FORMAT_WITH_SUBJECT:
+        yield "that the configuration lists the spec's `actions`, or any other key that this format does not record"
+    if inputs.baseline is not None and stored.format < FIRST_FORMAT_WITH_LOSSES:
+        yield "that the changes keep the baseline's guarantees, which this format does not state"

@@ -1,0 +1,35 @@
+"""Say how much work a report includes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from oneleader.report.evidence import Evidence
+from oneleader.report.subject import Subject
+from oneleader.spec.protocol import Check, Protocol
+
+
+class Scope:
+    """The scope of a new report, which is everything. A reader narrows it to what a stored report covers.
+
+    A scope that `is_thorough` searches one model after the other to the end, instead of using the cheapest method.
+    """
+
+    is_thorough: bool = False
+
+    def counts_crashes(self) -> bool:
+        return True
+
+    def list_checks(self, protocol: Protocol) -> tuple[Check, ...]:
+        return protocol.checks
+
+    def list_omissions(self, protocol: Protocol) -> Mapping[str, str]:
+        """Return the sections to leave out although they may be available, each with the reason."""
+        return {}
+
+    def narrow_subject(self, subject: Subject) -> Subject:
+        """Return the subject of the comparison and the simulation."""
+        return subject
+
+    def narrow_evidence(self, evidence: Evidence) -> Evidence:
+        return evidence
