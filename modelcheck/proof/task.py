@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.cpu_budget import CpuBudget
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.proof import established
 from oneleader.modelcheck.proof.explain.clause_check import ClauseResult
 from oneleader.modelcheck.proof.explain.counterexamples import (
@@ -47,6 +48,7 @@ class ProofTask:
             that shows it if they take long.
         purpose: What the command needs besides the safety proof.
         verdicts: The verdicts of the spec's checks.
+        timely: The results of the runs with realistic timing that have a condition.
         liveness_failure: A violation of a liveness property, after which only safety is still proved.
         finished_checks: How many of the spec's checks have run.
         stored_proof: The proof from a stored invariant, while the spec's other checks still have to run.
@@ -72,6 +74,7 @@ class ProofTask:
     purpose: Purpose = field(default_factory=Purpose)
     show_proof: Callable[[Proof, RunContext], RunContext] = lambda _, run: run
     verdicts: list[Verdict] = field(default_factory=list)
+    timely: tuple[TimelyResult, ...] = ()
     liveness_failure: ProofFailure | None = None
     finished_checks: int = 0
     stored_proof: Proof | None = None
@@ -104,6 +107,9 @@ class ProofTask:
     @property
     def violation_sizes(self) -> tuple[int | None, ...]:
         return self.purpose.violation_sizes or self.options.sizes
+
+    def keep_timely(self, results: Sequence[TimelyResult]) -> None:
+        self.timely = tuple(result for result in results if result.needs or result.trace is not None)
 
     def summarize(self) -> Conclusion:
         """Return what is known so far. This may be called at any time."""

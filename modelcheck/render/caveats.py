@@ -34,6 +34,7 @@ from oneleader.modelcheck.render.layout import count, join_words
 from oneleader.modelcheck.render.property_table import NOT_CHECKED
 from oneleader.modelcheck.render.report import describe_network, time_to_json, warn_of_small_sizes
 from oneleader.modelcheck.render.stalls import list_untested, list_untested_links
+from oneleader.modelcheck.render.vacuity import describe_reached_elsewhere
 from oneleader.modelcheck.search.models import describe_fixed_constants
 from oneleader.modelcheck.search.verdict import (
     Answer,
@@ -160,6 +161,9 @@ def list_gaps(verdicts: Sequence[Verdict], columns: Columns, unrun_count: int) -
     for sizes, reason in reasons.items():
         short = f"proof-only invariants with {' and with '.join(merge_sizes(reasons))}"
         yield Fact(f"proof-only invariants with {sizes}: {reason}", short)
+    for reason in dict.fromkeys(verdict.skipped_tests for verdict in verdicts if verdict.skipped_tests):
+        yield Fact(f"random runs beyond the bounds, because {reason}", "random runs beyond the bounds")
+    yield from map(Fact, describe_reached_elsewhere(verdicts))
     yield from _list_open_properties(verdicts, columns)
     leader = verdicts[0].protocol.leader
     if leader and leader.confirmed_by and all(verdict.answer is Answer.HOLDS for verdict in verdicts):

@@ -9,7 +9,6 @@ from oneleader.modelcheck.liveness.results import BoundedResponseResult
 from oneleader.modelcheck.render.claims import OK, Claim, state_property, state_safety
 from oneleader.modelcheck.render.columns import (
     LIVENESS,
-    Column,
     Columns,
     classify,
     collect_properties,
@@ -20,28 +19,28 @@ from oneleader.modelcheck.render.columns import (
 )
 from oneleader.modelcheck.render.facts import Fact
 from oneleader.modelcheck.render.layout import join_words
+from oneleader.modelcheck.search.table import Mark, Table
 from oneleader.modelcheck.search.verdict import PropertyResult, Result
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.builtin import find_added_properties
-from oneleader.spec.protocol import PropertyKind, Protocol
+from oneleader.spec.protocol import PropertyKind
 
-WEAK_MARKS = {Result.UNDECIDED: "unknown", Result.TESTED: "tested"}
-"""The marks of the properties that are not known to hold in some column, the weakest first."""
 CAVEAT = "caveat"
 
 
 def list_claims(
-    protocol: Protocol, columns: Columns, assumptions: Sequence[Fact], caveats: Sequence[Fact]
+    table: Table, columns: Columns, assumptions: Sequence[Fact], caveats: Sequence[Fact]
 ) -> Iterator[Claim]:
     """Yield the claims, each with the facts about its properties. Only those with the same notes share a line."""
-    properties = collect_properties(columns)
+    protocol, properties = table.protocol, collect_properties(columns)
     sanity = [name for name, result in properties.items() if result.kind == PropertyKind.REACHABLE.value]
     safety: dict[tuple[tuple[str, ...], str], list[str]] = {}
     liveness = []
     for name, result in properties.items():
         if name in sanity:
             continue
-        mark, notes = _grade(name, columns)
+        grade = table.grade(name) or Mark.UNKNOWN
+        mark, notes = OK if grade is Mark.CHECKED else grade.value, _list_omissions(name, columns)
         if conditions := [fact.note for fact in caveats if fact.about == name]:
             mark = CAVEAT if mark == OK else mark
         notes += [*conditions, *filter(None, [describe_worst_time(name, columns)]), *_list_assumed(result, assumptions)]
@@ -63,24 +62,13 @@ def list_claims(
         yield Claim(text, mark=OK if len(reached) == len(sanity) else CAVEAT)
 
 
-def _grade(name: str, columns: Columns) -> tuple[str, list[str]]:
-    """Return the mark of a property's weakest result, and notes on the columns that have another one."""
-    by_result: dict[Result | None, list[Column]] = {}
-    for column, searches in columns.items():
-        if (result := find_result(name, searches)) is not None:
-            by_result.setdefault(result, []).append(column)
-        elif all(entry.name != name for search in searches for entry in search.properties):
-            by_result.setdefault(None, []).append(column)
-    if by_result.keys() <= {None}:
-        return WEAK_MARKS[Result.UNDECIDED], []
-    weakest = next((result for result in WEAK_MARKS if result in by_result), Result.HOLDS)
-    phrases = {Result.HOLDS: "holds with {}", Result.TESTED: "only tested with {}", None: "{} not checked"}
-    notes = [
-        phrase.format(identify_columns(by_result[result], columns))
-        for result, phrase in phrases.items()
-        if result in by_result and result is not weakest
+def _list_omissions(name: str, columns: Columns) -> list[str]:
+    omitting = [
+        column
+        for column, searches in columns.items()
+        if all(entry.name != name for search in searches for entry in search.properties)
     ]
-    return WEAK_MARKS.get(weakest, OK), notes
+    return [f"{identify_columns(omitting, columns)} not checked"] if omitting else []
 
 
 def _list_assumed(result: PropertyResult, assumptions: Sequence[Fact]) -> list[str]:

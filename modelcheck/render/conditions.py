@@ -23,15 +23,25 @@ NO_EARLIER_INPUT = "if the application has called no input, otherwise not determ
 FAILS_WITH_TIMERS = "fails in a simulation with realistic timing"
 
 
+def collect_conditions(explorations: Sequence[Exploration]) -> dict[str | None, list[str]]:
+    """Return the phrases that qualify each property. None stands for all safety properties."""
+    conditions: dict[str | None, list[str]] = {}
+    for name, needs in collect_needs(explorations).items():
+        conditions[name] = [describe_needs(needs)]
+    for name in list_partial_stays(explorations):
+        conditions[name] = [NO_EARLIER_INPUT]
+    for name, phrase in list_other_stalls(explorations).items():
+        conditions[name] = [phrase]
+    for subject, capacity in collect_full_links(explorations).items():
+        conditions.setdefault(subject, []).append(describe_capacity(capacity))
+    return conditions
+
+
 def describe_conditions(explorations: Sequence[Exploration]) -> str:
     """Return which liveness properties are only tested or have conditions, or an empty string if none do."""
     conditions = {name: ["only tested"] for exploration in explorations for name in exploration.tested}
-    for name, needs in collect_needs(explorations).items():
-        conditions.setdefault(name, []).append(describe_needs(needs))
-    conditions |= {name: [NO_EARLIER_INPUT] for name in list_partial_stays(explorations)}
-    conditions |= {name: [phrase] for name, phrase in list_other_stalls(explorations).items()}
-    for subject, capacity in collect_full_links(explorations).items():
-        conditions.setdefault(subject or "safety", []).append(describe_capacity(capacity))
+    for subject, phrases in collect_conditions(explorations).items():
+        conditions.setdefault(subject or "safety", []).extend(phrases)
     names_by_condition: dict[str, list[str]] = {}
     for name, parts in conditions.items():
         names_by_condition.setdefault(", and ".join(parts), []).append(name)

@@ -23,6 +23,7 @@ from oneleader.modelcheck.render.json_parts import (
     spec_part,
     to_builtins,
 )
+from oneleader.modelcheck.render.table_json import convert_table
 from oneleader.modelcheck.render.verdict_schema import (
     Assumptions,
     BeyondPart,
@@ -35,6 +36,7 @@ from oneleader.modelcheck.render.verdict_schema import (
     NeverTaken,
     OutagePart,
     PropertyFound,
+    ReachedElsewhere,
     Recovers,
     SampledPart,
     Search,
@@ -57,6 +59,7 @@ from oneleader.modelcheck.search.outage_figures import (
     summarize_outages,
 )
 from oneleader.modelcheck.search.random_runs.walks import WalkViolation
+from oneleader.modelcheck.search.table import Table
 from oneleader.modelcheck.search.verdict import (
     Exploration,
     PropertyResult,
@@ -71,9 +74,12 @@ from oneleader.spec.protocol import Clocks, Fault
 
 
 def verdict_to_json(
-    verdict: Verdict, beyond: DeepeningResult | None = None, walked: WalkViolation | None = None
+    verdict: Verdict,
+    beyond: DeepeningResult | None = None,
+    walked: WalkViolation | None = None,
+    table: Table | None = None,
 ) -> dict[str, Any]:
-    """Convert a verdict, and optionally the results of `--for` and the walks, to values that `json.dumps` accepts."""
+    """Convert a verdict, and optionally the results of the whole command, to values that `json.dumps` accepts."""
     protocol, coverage = verdict.protocol, verdict.coverage
     timely, stalls = list_timely_results(verdict.explorations), list(list_stalls(verdict.explorations))
     premises = [
@@ -102,9 +108,12 @@ def verdict_to_json(
                 stopped_by=[StoppedBy(what, bound) for (what, _), bound in coverage.stopped_by],
                 not_yet=[NeverTaken(label, line) for label, line in coverage.not_yet] or UNSET,
                 unmet_premises=premises or UNSET,
+                reached_elsewhere=[ReachedElsewhere(what, where) for (what, _), where in coverage.elsewhere] or UNSET,
             ),
             needs={name: convert_needs(needs) for name, needs in collect_needs(verdict.explorations).items()} or UNSET,
             tested=verdict.tested or UNSET,
+            skipped_tests=verdict.skipped_tests or UNSET,
+            table=UNSET if table is None else convert_table(table),
             beyond=UNSET if beyond is None else _convert_beyond(beyond),
             beyond_bounds=UNSET if walked is None else _convert_walked(walked),
             stalls=[_convert_stall(stall) for stall in stalls if not stall.excuses] or UNSET,

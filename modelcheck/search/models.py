@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.compared_constants import find_thresholds
@@ -46,6 +47,11 @@ def list_configurations(protocol: Protocol, check: Check, options: Options) -> l
         for sizes in row.sizes
         for choice in expand_founder_choices(protocol, row, sizes)
     ]
+
+
+def list_sizes(checks: Iterable[Check]) -> list[tuple[int, ...]]:
+    """Return the numbers of processes in every cluster of some checks."""
+    return [sizes for check in checks for row in check.rows for sizes in row.sizes]
 
 
 def build_model(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> Model:

@@ -21,7 +21,7 @@ from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.fairness import Fairness
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Fault, Network, Property, Timing
+from oneleader.spec.protocol import Fault, Network, Property, Protocol, Timing
 
 if TYPE_CHECKING:
     from oneleader.modelcheck.sharded.search import Distribution
@@ -119,6 +119,16 @@ class Options:
     def with_limits(self, **changes: Any) -> Options:
         """Return these options with some fields of `limits` replaced."""
         return replace(self, limits=replace(self.limits, **changes))
+
+
+def has_own_assumptions(protocol: Protocol, options: Options) -> bool:
+    """Return whether the options leave the spec's network, faults, timing and constants as they are."""
+    return (
+        options.network in (None, protocol.network)
+        and options.faults in (None, protocol.faults)
+        and options.timing in (None, protocol.timing)
+        and not options.given
+    )
 
 
 def build_default_options(prover: RecoveryProver, jobs: int | None = None) -> Options:

@@ -30,6 +30,7 @@ from oneleader.modelcheck.proof.explain.as_text import describe_proof
 from oneleader.modelcheck.proof.explain.clause_check import ClauseResult
 from oneleader.modelcheck.proof.explain.counterexamples import ProofFailure
 from oneleader.modelcheck.proof.explain.findings import Announcement, Diagnosis
+from oneleader.modelcheck.proof.explain.proof_table import ANSWERS, tabulate_proof
 from oneleader.modelcheck.proof.explain.verdict_json import proof_to_json
 from oneleader.modelcheck.proof.explain.write_certificate import (
     CertificateOptions,
@@ -41,7 +42,7 @@ from oneleader.modelcheck.proof.prove import ProofOptions, explain_stopped_searc
 from oneleader.modelcheck.proof.purpose import Purpose
 from oneleader.modelcheck.proof.search.attempts import count_proved_sizes
 from oneleader.modelcheck.proof.task import ProofTask, share_proof
-from oneleader.modelcheck.proof.trusted.answers import EXIT_STATUS, PROVED, UNKNOWN, VIOLATED
+from oneleader.modelcheck.proof.trusted.answers import VIOLATED
 from oneleader.modelcheck.proof.trusted.certificate.consistency import verify_only_invariants_added
 from oneleader.modelcheck.proof.trusted.clauses import append_user_clauses, format_clauses
 from oneleader.modelcheck.proof.trusted.completeness import check_request
@@ -61,6 +62,8 @@ from oneleader.modelcheck.proof.trusted.scope import ANY, MAX_SIZE, expand_size,
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.modelcheck.render.conditions import describe_timely_findings, warn_of_timely_findings
 from oneleader.modelcheck.render.layout import COLUMNS
+from oneleader.modelcheck.search.table import Mark
+from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.modelcheck.source_check.pending import check_source_beside
@@ -89,28 +92,29 @@ class ProofResult(Result):
     def __init__(
         self,
         proof: Proof,
-        wrong: ProofFailure | None,
+        failure: ProofFailure | None,
         seconds: float,
         warnings: tuple[str, ...],
         found: FoundClauses | None = None,
+        verdicts: Sequence[Verdict] = (),
+        timely: Sequence[TimelyResult] = (),
     ) -> None:
         inferred = tuple(clause for part in proof.parts for clause in part.inferred)
         self.found = found or FoundClauses(inferred, proof.network)
         self.proof = proof
-        self.failure = wrong  # The name of the parameter is released.
+        self.failure = failure
         self.seconds = seconds
         self.warnings = warnings
-        self.timely: tuple[TimelyResult, ...] = ()
+        self.timely = tuple(timely)
+        self.table = tabulate_proof(proof, failure, verdicts, timely)
 
     @property
     def answer(self) -> str:
-        if self.failure is not None and self.failure.is_real:
-            return VIOLATED
-        return PROVED if self.proof.proved else UNKNOWN
+        return ANSWERS[self.table.answer]
 
     @property
     def exit_status(self) -> int:
-        return EXIT_STATUS[self.answer]
+        return self.table.exit_status
 
     @property
     def counterexample(self) -> Counterexample | None:
@@ -122,8 +126,7 @@ class ProofResult(Result):
     @property
     def not_decided(self) -> list[str]:
         """The names of the properties that were neither proved for all sizes nor refuted."""
-        refuted = self.counterexample.violated_property if self.counterexample else None
-        return [name for name in self.proof.not_decided if name != refuted]
+        return [name for name in self.proof.not_decided if self.table.grade(name) is not Mark.VIOLATED]
 
     @property
     def conditions(self) -> dict[str, str]:
@@ -181,7 +184,7 @@ class ProofResult(Result):
         failure = self.failure or ProofFailure(None, "", False)
         suggested = [clause.text for clause in failure.suggestion.clauses] if failure.suggestion else []
         return proof_to_json(
-            self.proof, failure.is_real, failure.reason, failure.trace, self.seconds, suggested, self.timely
+            self.proof, self.table, failure.reason, failure.trace, self.seconds, suggested, self.timely
         )
 
     def to_text(self) -> str:
@@ -415,7 +418,9 @@ class ProofSession:
     def make_result(self, proof: Proof, failure: ProofFailure | None, warnings: tuple[str, ...] = ()) -> ProofResult:
         is_open = not proof.proved and (failure is None or not failure.is_real)
         found = self.task.findings.list_clauses(proof) if is_open and self._plan.options.search else None
-        return ProofResult(self.restore_original(proof), failure, time.monotonic() - self._began, warnings, found)
+        timely = () if failure is not None and failure.is_real else self.task.timely
+        seconds, warnings = time.monotonic() - self._began, (*warnings, *warn_of_timely_findings(timely))
+        return ProofResult(self.restore_original(proof), failure, seconds, warnings, found, self.task.verdicts, timely)
 
     def restore_original(self, proof: Proof) -> Proof:
         """Return the proof as one of the spec without the user's clauses."""
@@ -466,18 +471,16 @@ def run_proof(plan: ProofPlan, run: RunContext, listener: ProofListener = ProofL
     check_proof_against_text(restored := session.restore_original(proof))
     check_request(restored, plan.options.sizes, plan.options.network, plan.options.faults)
     is_any_proved = any(size.proved for part in proof.parts for size in part.sizes)
-    is_fully_checked = task.finished_checks >= len(protocol.checks)
-    warnings = counterexamples.warn_about_dead_code(task.verdicts) if is_any_proved and is_fully_checked else ()
-    timely: tuple[TimelyResult, ...] = ()
+    warnings: tuple[str, ...] = ()
     if failure is None or not failure.is_real:
         share_proof(task, restored, run)
-        if is_any_proved and task.verdicts and not warnings:
-            warnings = counterexamples.warn_about_premises(protocol, plan.options, run)
+        if is_any_proved and task.verdicts:
+            vacuity, warnings = counterexamples.judge_premises(protocol, plan.options, run)
+            failure = vacuity or failure
+            warnings += counterexamples.warn_about_unreached_code(task.verdicts, plan.options.sizes)
         warnings += counterexamples.warn_about_other_sizes(task.verdicts)
         warnings += () if proof.proved else counterexamples.warn_about_compiler()
-        timely = _test_timers(plan, run) if is_any_proved else ()
-    result = session.make_result(proof, failure, (*warnings, *warn_of_timely_findings(timely)))
-    result.timely = timely
+    result = session.make_result(proof, failure, warnings)
     given = {claim.name for claim in extended.properties} - {claim.name for claim in protocol.properties}
     if result.counterexample and result.counterexample.violated_property in given:
         raise FalseClauseError(result.counterexample, str(clauses))
@@ -485,19 +488,6 @@ def run_proof(plan: ProofPlan, run: RunContext, listener: ProofListener = ProofL
         message = f"`{failure.violated[0]}` in {clauses} is false in a reachable state; correct or remove it"
         raise InputError(message, "clauses")
     return result
-
-
-def _test_timers(plan: ProofPlan, run: RunContext) -> tuple[TimelyResult, ...]:
-    """Take the timely runs of `check`, because a recovery proof may fire any armed timer."""
-    from oneleader.modelcheck.search.options import Options  # The search engines are slow to import.
-    from oneleader.modelcheck.search.random_runs.timely_runs import list_timely_findings
-    from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
-
-    clusters = [expand_size(plan.protocol, size) for size in plan.options.sizes]
-    fixed = tuple(tuple(filter(None, sizes)) for sizes in clusters if None not in sizes)
-    scope = WalkScope(fixed if len(fixed) == len(clusters) else None)
-    options = Options(network=plan.options.network, faults=plan.options.faults)
-    return list_timely_findings(plan.protocol, run.quiet(), scope, options)
 
 
 def reject_foreign_directory(directory: Path) -> None:

@@ -165,7 +165,7 @@ def test_comment_repeats_no_search_and_moves_the_lines(monkeypatch):
         sizes = json.loads(run_on(text, "compare", *COMMANDS["compare"]).stdout)["sizes"]
         return [line for _, line in verdict.coverage.missing], sizes
 
-    monkeypatch.setattr("oneleader.api.checking.add_blocking_bounds", lambda _spec, _check, verdict, _: verdict)
+    monkeypatch.setattr("oneleader.api.checking.judge_coverage", lambda _spec, _check, verdict, _: verdict)
     assert run_on(text, "prove", "--nodes", "3,any").returncode == 0
     (line,), sizes = answer(text)
     assert sizes[0]["proof"]["status"] == "proved"

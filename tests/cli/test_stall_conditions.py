@@ -45,9 +45,11 @@ def run(tmp_path, monkeypatch):
     return lambda *arguments: run_cli(*arguments, "--jobs", "1", cwd=tmp_path)
 
 
-def test_prove_states_the_condition(run):
-    result = run("prove", "spec.elect", "--nodes", "3", "--json")
-    assert (result.returncode, json.loads(result.stdout)["needs"]) == (0, NEEDS)
+@pytest.mark.parametrize("options", [(), ("--no-search",)])
+def test_prove_fails_for_the_livelock(run, options):
+    result = run("prove", "spec.elect", "--nodes", "3", "--json", *options)
+    marks = {row["property"]: row["mark"] for row in json.loads(result.stdout)["table"]}
+    assert (result.returncode, marks["somebody_serves"], marks["keeps_beating"]) == (1, "violated", "proved")
 
 
 def test_compare_states_the_condition(run, tmp_path):
@@ -67,8 +69,8 @@ def test_json_names_a_dead_end_beyond_the_bounds(run, tmp_path):
     comparison = json.loads(
         run("compare", "spec.elect", "--nodes", "3", "--no-prove", "--trials", "2", "--json").stdout
     )
-    assert list(proof["timely_failures"]) == ["somebody_serves"]
-    assert comparison["sizes"][0]["check"]["timely_failures"] == proof["timely_failures"]
+    assert (proof["answer"], proof["not_decided"].count("somebody_serves")) == ("violated", 0)
+    assert list(comparison["sizes"][0]["check"]["timely_failures"]) == ["somebody_serves"]
 
 
 def test_report_states_the_condition_and_verifies(run, tmp_path):

@@ -96,6 +96,6 @@ def _iter_clauses(trials: Trials, faults: LastingFaults, diagnosis: Diagnosis) -
         runs = "no run" if diagnosis.is_certain else f"none of {tested}"
         yield f"{premise}{calls}, {runs} reaches the goal"
         if diagnosis.has_untimely_escape:
-            yield "the goal is reachable only if a timer fires too early or too late, so the property itself may hold"
+            yield "the goal is reachable only if a timer fires too early or too late, which real timers do not"
         elif trials.claim.within is None:
-            yield "an early or a late timeout helped in no tested run either, so the property itself may be violated"
+            yield "an early or a late timeout helped in no tested run either, so this may be a dead end"

@@ -55,7 +55,9 @@ from oneleader.modelcheck.render.labels import (
 from oneleader.modelcheck.render.layout import COLUMNS, count, format_heading, format_section, format_table
 from oneleader.modelcheck.render.overlap import format_warnings
 from oneleader.modelcheck.render.stale_messages import warn_of_stale_message
+from oneleader.modelcheck.render.verdict_table import format_differences
 from oneleader.modelcheck.render.violation import format_violation
+from oneleader.modelcheck.search.table import Table
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.analysis.time_assumptions import suggest_smaller_tick, warn_of_unused_timing
 from oneleader.spec.protocol import Compare, Everyone, Protocol, Row, Size
@@ -108,6 +110,7 @@ def summarize_proof(
     spec: str,
     width: int,
     restoring: Sequence[str] = (),
+    table: Table | None = None,
 ) -> Summary:
     """Return the short form of `describe_proof`. `spec` has the arguments that named the spec and its clauses."""
     has_proof = _has_proof(proof, failure)
@@ -120,6 +123,7 @@ def summarize_proof(
     context = (
         format_heading(proof.original),
         *format_claims(claims, width),
+        *(format_differences(table, width) if table is not None and has_proof else ()),
         *format_section("Faults", [summarize_proof_faults(proof)] if claims and has_proof else (), width),
         *format_assumptions("Assumptions", list_assumptions(proof, failure), width),
         *format_briefly("Not covered", list_gaps(proof, failure), width),

@@ -27,9 +27,11 @@ from oneleader.modelcheck.proof.trusted.scope import (
     find_singleton_kinds,
     resolve_assumptions,
 )
+from oneleader.modelcheck.render.vacuity import describe_reached_elsewhere, describe_unreached
 from oneleader.modelcheck.render.violation import format_violation
-from oneleader.modelcheck.search.options import EngineOptions, Options, build_default_options
+from oneleader.modelcheck.search.options import EngineOptions, Options, build_default_options, has_own_assumptions
 from oneleader.modelcheck.search.schedule.evidence import Evidence
+from oneleader.modelcheck.search.table import NO_DEAD_CODE
 from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.modelcheck.traces.trace import Trace
@@ -95,8 +97,14 @@ class ProofFailure:
     """The number of processes of each type with which a check found the violation."""
     is_liveness: bool = False
     """Whether the violated property is a liveness property, so that the safety properties may still hold."""
+    is_vacuity: bool = False
+    """Whether something is never reached in the spec's checks. That does not depend on the requested sizes."""
     has_disjoint_quorums: bool = False
     """Whether the reason is that the quorums of two processes do not intersect, which by itself is no violation."""
+
+    def is_about(self, clusters: Sequence[tuple[int, ...]]) -> bool:
+        """Return whether a violation concerns one of the clusters."""
+        return self.is_vacuity or self.sizes in clusters
 
 
 @immutable
@@ -236,25 +244,10 @@ def raise_every_bound(check: Check) -> Check:
     return replace(check, rows=tuple(map(raise_bounds, check.rows)))
 
 
-def warn_about_dead_code(verdicts: Sequence[Verdict]) -> tuple[str, ...]:
-    """Return a vacuity warning if all checks are complete and none reaches some code or `reachable` property."""
-    coverages = [verdict.coverage for verdict in verdicts]
-    if not coverages or not all(item.complete for item in coverages):
-        return ()
-    dead_code = [item for item in coverages[0].missing if all(item in other.missing for other in coverages)]
-    goals = [name for name in coverages[0].unwitnessed if all(name in other.unwitnessed for other in coverages)]
-    if not dead_code and not goals:
-        return ()
-    cause = "some code never runs" if dead_code else "a `reachable` property is false"
-    return (
-        f"the proof may be vacuous, because {cause} in the spec's checks (see `oneleader check`):",
-        *(f"  line {line} never runs: {label}" for label, line in dead_code),
-        *(f"  {name} is never reached" for name in goals),
-    )
-
-
-def warn_about_premises(protocol: Protocol, options: ProofOptions, run: RunContext) -> tuple[str, ...]:
-    """Return a warning for each premise that the checks of the requested sizes never meet."""
+def judge_premises(
+    protocol: Protocol, options: ProofOptions, run: RunContext
+) -> tuple[ProofFailure | None, tuple[str, ...]]:
+    """Return a premise that none of the spec's checks meets, or else warnings about those that some do not meet."""
     from oneleader.modelcheck.search.advice.premises import find_unmet_premises
     from oneleader.modelcheck.search.schedule.checks import plan_models
 
@@ -263,9 +256,21 @@ def warn_about_premises(protocol: Protocol, options: ProofOptions, run: RunConte
         checks = drop_larger_sizes(protocol.checks, options.sizes)
         models = [model for check in checks for model in plan_models(protocol, check, search)]
     except SpecError:
-        return ()
+        return None, ()
     unmet = find_unmet_premises(models, search, budgets.PREMISE_SECONDS)
-    return tuple(f"the proof may be vacuous, because {item.describe()}" for item in unmet if item.clusters)
+    is_whole = tuple(checks) == protocol.checks and has_own_assumptions(protocol, search)
+    if is_whole and (item := next((item for item in unmet if item.is_certain), None)):
+        reason = f"vacuous: {item.describe()}"
+        return ProofFailure(None, reason, True, (item.premise.name,), sizes=models[-1].sizes, is_vacuity=True), ()
+    return None, tuple(f"the proof may be vacuous, because {item.describe()}" for item in unmet if item.clusters)
+
+
+def warn_about_unreached_code(verdicts: Sequence[Verdict], requested: Sequence[int | None]) -> tuple[str, ...]:
+    """Return a warning for what only the checks of larger sizes than the requested ones may reach."""
+    checks = verdicts[0].protocol.checks
+    if tuple(drop_larger_sizes(checks, requested)) == checks:
+        return ()
+    return tuple(f"the proof may be vacuous for {text}" for text in describe_reached_elsewhere(verdicts))
 
 
 def warn_about_other_sizes(verdicts: Sequence[Verdict]) -> tuple[str, ...]:
@@ -321,9 +326,25 @@ def find_failure(verdict: Verdict) -> ProofFailure | None:
                 is_real=True,
                 violated=tuple(item.name for item in exploration.properties if item.result is Result.VIOLATED),
                 sizes=exploration.model.sizes,
-                is_liveness=bool(exploration.liveness),
+                is_liveness=bool(exploration.liveness) or exploration.is_timely,
             )
     return None
+
+
+def judge_finished_check(verdict: Verdict, check: Check, options: Options) -> tuple[Verdict, ProofFailure | None]:
+    """Complete the coverage of one of the spec's checks as `check` does, and return the failure if it is vacuous."""
+    from oneleader.modelcheck.search.advice.coverage_gaps import judge_coverage
+    from oneleader.modelcheck.search.random_runs.witnesses import complete_coverage
+
+    brief = options.with_run(options.run.within_cpu(budgets.PREFLIGHT_CHECK_SECONDS))
+    verdict = judge_coverage(verdict.protocol, check, complete_coverage(verdict, check, brief), options)
+    if verdict.answer is not Answer.VIOLATED or _is_refuted(verdict):
+        return verdict, find_failure(verdict)
+    names = (*verdict.coverage.unwitnessed, *([NO_DEAD_CODE] if verdict.coverage.missing else []))
+    sizes = verdict.explorations[0].model.sizes
+    return verdict, ProofFailure(
+        None, f"vacuous: {describe_unreached(verdict)}", True, names, sizes=sizes, is_vacuity=True
+    )
 
 
 def explore_requested_sizes(
@@ -342,7 +363,7 @@ def explore_requested_sizes(
     clusters = list_clusters(proof.original, requested)
     for check in proof.original.checks if checks is None else checks:
         violation = explore_checks(proof, seconds, run, [check], on_verdict, evidence=evidence)
-        if violation is not None and clusters is not None and violation.sizes not in clusters:
+        if violation is not None and clusters is not None and not violation.is_about(clusters):
             violation = explore_checks(proof, seconds, run, [resize_check(check, clusters)])
         if violation is not None:
             return violation
@@ -366,7 +387,6 @@ def explore_checks(
     Raises like `run.check`.
     """
     # Importing the search engines takes half a second, and not every proof needs them.
-    from oneleader.modelcheck.search.random_runs.witnesses import complete_coverage
     from oneleader.modelcheck.search.safety.engines import EngineUnavailableError
     from oneleader.modelcheck.search.schedule.checks import run_check
     from oneleader.modelcheck.search.schedule.plan import CHEAPEST_FIRST
@@ -388,13 +408,14 @@ def explore_checks(
                 evidence=evidence,
                 plan=CHEAPEST_FIRST,
             )
+            failure = find_failure(verdict)
             if on_verdict is not None:
-                verdict = complete_coverage(verdict, check, options.with_run(options.run.within_cpu(seconds)))
+                verdict, failure = judge_finished_check(verdict, check, options)
                 on_verdict(verdict)
         except (EngineUnavailableError, SpecError):
             return None
         raise_if_interrupted(verdict)
-        if (failure := find_failure(verdict)) is not None:
+        if failure is not None:
             return failure
         run.check()
     return None

@@ -9,7 +9,8 @@ import msgspec
 
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.proof.explain.json_parts import GuaranteePart, RecoveryPart, build_guarantee_parts
-from oneleader.modelcheck.proof.trusted.answers import EXIT_STATUS, PROVED, UNKNOWN, VIOLATED
+from oneleader.modelcheck.proof.explain.proof_table import ANSWERS
+from oneleader.modelcheck.proof.trusted.answers import PROVED, UNKNOWN, VIOLATED
 from oneleader.modelcheck.proof.trusted.certificate.layout import without_to_json
 from oneleader.modelcheck.proof.trusted.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.trusted.scope import format_size
@@ -37,7 +38,9 @@ from oneleader.modelcheck.render.json_parts import (
     with_description,
 )
 from oneleader.modelcheck.render.report import time_to_json
+from oneleader.modelcheck.render.table_json import RowPart, convert_table
 from oneleader.modelcheck.replay.trace_writer import trace_to_json
+from oneleader.modelcheck.search.table import Table
 from oneleader.modelcheck.search.verdict import collect_needs
 from oneleader.modelcheck.traces.trace import Trace
 
@@ -146,6 +149,9 @@ class ProofFile(Part):
     ]
     assume: Assumed | msgspec.UnsetType = msgspec.UNSET
     reduced: ReducedPart | msgspec.UnsetType = msgspec.UNSET
+    table: Annotated[
+        list[RowPart] | msgspec.UnsetType, with_description("The properties against the sizes, which decide `answer`.")
+    ] = msgspec.UNSET
     needs: Annotated[
         dict[str, list[NeedPart]] | msgspec.UnsetType,
         with_description("The `recovers` properties with a condition on timers, as in `check`; absent if none has."),
@@ -160,21 +166,15 @@ class ProofFile(Part):
 
 def proof_to_json(
     proof: Proof,
-    violated: bool,
+    table: Table,
     reason: str,
     trace: Trace | None,
     seconds: float,
     suggested: Sequence[str] = (),
     timely: Sequence[TimelyResult] = (),
 ) -> dict[str, Any]:
-    """Convert a proof to JSON-serializable values. `violated` says whether `trace` or `reason` is a real violation."""
-    if violated:
-        answer = VIOLATED
-    elif proof.proved:
-        answer = PROVED
-    else:
-        answer = UNKNOWN
-    refuted = trace.violation.property if violated and trace is not None and trace.violation is not None else None
+    """Convert a proof to JSON-serializable values. `trace` is a real run only if the `table` has a violation."""
+    answer, refuted = ANSWERS[table.answer], {cell.name for cell in table.violations}
     return to_builtins(
         ProofFile(
             format="oneleader-proof-verdict",
@@ -183,7 +183,7 @@ def proof_to_json(
             spec=spec_part(proof.original),
             answer=answer,
             reason=reason,
-            exit_status=EXIT_STATUS[answer],
+            exit_status=table.exit_status,
             network=network_part(proof.claimed_network),
             faults=[fault_part(fault) for fault in proof.faults],
             assume=convert_assumed(proof.original),
@@ -196,7 +196,7 @@ def proof_to_json(
             suggested_clauses=list(suggested),
             recovery=[RecoveryPart(recovery.goal, format_size(recovery.size)) for recovery in proof.recovery],
             guarantees=build_guarantee_parts(proof.guarantees),
-            not_decided=[name for name in proof.not_decided if name != refuted],
+            not_decided=[name for name in proof.not_decided if name not in refuted],
             stated_without=[
                 StatedWithout(
                     without=without_to_json(part.without),
@@ -211,6 +211,7 @@ def proof_to_json(
             reduced=_build_reduced_part(proof.reduced if answer == UNKNOWN else None),
             needs={name: convert_needs(needs) for name, needs in collect_needs((), timely).items()} or msgspec.UNSET,
             timely_failures=describe_timely_failures(timely) or msgspec.UNSET,
+            table=convert_table(table),
             solver=proof.solver,
             seconds=round(seconds, 3),
             trace=None if trace is None else trace_to_json(trace),

@@ -31,7 +31,7 @@ from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope, WalkTar
 from oneleader.modelcheck.search.reuse import recall, remember
 from oneleader.modelcheck.search.safety.exploration import report_bad_initial_state
 from oneleader.modelcheck.search.safety.shortening import recover_trace
-from oneleader.modelcheck.search.verdict import Answer, Exploration
+from oneleader.modelcheck.search.verdict import Answer, Exploration, Result
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.modelcheck.semantics.model import Model, Step
 from oneleader.modelcheck.semantics.properties import CheckedProperty, list_checked_properties
@@ -108,6 +108,10 @@ class WalkViolation:
             assert violation is not None
             stall = f"{violation.property}: {violation.verdict.removeprefix(violation.property).strip()}"
             answer, reason = add_liveness_answers(liveness, Answer.VIOLATED, stall, False)
+        properties = (
+            replace(entry, result=Result.VIOLATED) if violation and entry.name == violation.property else entry
+            for entry in iter_property_results(model, outcome, False, liveness)
+        )
         return Exploration(
             model=model,
             engine="native" if outcome.violations else "python",
@@ -118,7 +122,7 @@ class WalkViolation:
             outcome=outcome,
             answer=answer,
             reason=reason,
-            properties=tuple(iter_property_results(model, outcome, False, liveness)),
+            properties=tuple(properties),
             trace=liveness[0].trace if liveness else self.trace,
             liveness=liveness,
         )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import replace
 
 from oneleader.modelcheck.base.outcome import Status, raise_if_interrupted
@@ -73,7 +74,7 @@ class Conclusions:
         elif not self.is_violated:
             if status is not None:
                 self._finish_stopped(status, options)
-            self._require_walks(status)
+            self._account_for_tests(status, options)
         if self._request.timely is not None:
             self.verdicts = attach_timely_results(self.verdicts, walks.timely)
 
@@ -100,17 +101,21 @@ class Conclusions:
             verdict = self._build(group, status)
             self._publish(verdict if status is Status.CANCELLED else self._confirm(verdict, options))
 
-    def _require_walks(self, status: Status | None) -> None:
-        """Make a strict request unknown unless all of its walks have run."""
-        walks, failures = self._agenda.walks, self._agenda.walks.failures
+    def _account_for_tests(self, status: Status | None, options: Options) -> None:
+        """Note the tests that have not run. If the user has cut them short, a strict request is unknown."""
+        request, walks = self._request, self._agenda.walks
+        if not self.verdicts or self.verdicts[-1].answer is not Answer.HOLDS:
+            return
         models = (entry.model for entry in self._agenda.record.entries)
-        lacks_timely_runs = self._request.allows_timely_runs and walks.timely_passes < 2
-        if not walks.has_finished or (lacks_timely_runs and any(map(list_timely_properties, models))):
+        lacks_timely_runs = request.allows_timely_runs and walks.timely_passes < 2
+        lacks_walks = request.walks is not None and not walks.has_finished
+        is_unfinished = lacks_walks or (lacks_timely_runs and any(map(list_timely_properties, models)))
+        has_time_limit = options.limits.seconds or options.run.seconds_left < math.inf
+        if is_unfinished and request.is_strict and (status is not None or has_time_limit):
             cause = "were interrupted" if status is Status.CANCELLED else "did not finish within the time limit"
-            failures = [f"the random walks {cause}"]
-        is_required = self._request.is_strict and self._request.walks is not None
-        if is_required and failures and self.verdicts[-1].answer is Answer.HOLDS:
-            self._publish(replace(self.verdicts.pop(), answer=Answer.UNKNOWN, reason=failures[0]))
+            self._publish(replace(self.verdicts.pop(), answer=Answer.UNKNOWN, reason=f"the random walks {cause}"))
+        elif reason := next(iter(walks.failures), "the random walks did not finish" if lacks_walks else ""):
+            self.verdicts[-1] = replace(self.verdicts[-1], skipped_tests=reason)
 
     def _build(self, group: list[Entry], status: Status | None = None) -> Verdict:
         results = [entry.result for entry in group if entry.result is not None]

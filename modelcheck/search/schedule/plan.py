@@ -82,6 +82,11 @@ def _may_walk(agenda: Agenda) -> bool:
     return agenda.request.walks is not None and agenda.walks.within is None
 
 
+def _has_unfinished_walks(agenda: Agenda) -> bool:
+    """Return whether the walks have spent their share of the user's time limit, and the searches have left some."""
+    return _may_walk(agenda) and not agenda.walks.has_finished
+
+
 def _may_test_timers(agenda: Agenda) -> bool:
     has_claims = any(is_timely_property(claim) for task in agenda.tasks for claim in task.entry.claims)
     return has_claims and agenda.request.allows_timely_runs and agenda.walks.within is None
@@ -222,6 +227,9 @@ REFUTATION: Plan = (
 )
 """The cheap search for a violation, which every command runs. It may leave any question open."""
 
+TIMELY_RUNS: Plan = (SMALL_TIMELY_RUNS, replace(LARGE_TIMELY_RUNS, runs_ahead=False))
+"""The part of `REFUTATION` that can refute a spec whose safety and recovery are proved."""
+
 COMPLETION: Plan = (
     Round(_select_all, (*QUICK_STAGES, BRIEF_FLOODING, *BUDGETED_LIVENESS), is_parallel=True),
     SpecStage("known invariants", proofs.try_stored_invariants, proofs.has_open_models, cpu_seconds=15),
@@ -233,6 +241,7 @@ COMPLETION: Plan = (
         must_finish=True,
     ),
     Round(_select_all, (LIVENESS,), is_parallel=True, must_finish=True),
+    replace(WALKS, name="remaining random walks", applies=_has_unfinished_walks, runs_ahead=False),
 )
 """The stages that decide every question that is still open."""
 

@@ -64,7 +64,7 @@ class Request:
     asks_liveness: bool = True
     walks: WalkScope | None = None
     timely: WalkScope | None = None
-    is_strict: bool = False
+    is_strict: bool = True
     prover: SafetyProver | None = None
     evidence: Sequence[Evidence] = ()
     needs_coverage: bool = False

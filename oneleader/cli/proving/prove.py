@@ -163,7 +163,9 @@ def _print(result: ProofResult, request: ProveOptions) -> None:
 def _summarize(result: ProofResult, request: ProveOptions, width: int) -> Summary:
     arguments = quote_path(request.spec) + (f" --clauses {quote_path(request.clauses)}" if request.clauses else "")
     proof, restoring = result.proof, describe_peer_restoring(result.proof.original, result.proof.guarantees)
-    return summarize_proof(proof, result.failure, result.warnings, result.found_count, arguments, width, restoring)
+    return summarize_proof(
+        proof, result.failure, result.warnings, result.found_count, arguments, width, restoring, result.table
+    )
 
 
 def _validate_outputs(request: ProveOptions) -> None:

@@ -53,19 +53,19 @@ def check(folder, text, *options):
 
 
 def test_stall_matches_golden(tmp_path):
-    plain, strict = (run(tmp_path, "check", WATCHDOG, *options) for options in ((), ("--strict",)))
+    plain, strict = (run(tmp_path, "check", WATCHDOG, *options) for options in (("--no-strict",), ()))
     assert (plain.returncode, strict.returncode) == (0, 1)
     assert_golden(GOLDEN / "stall.txt", f"{plain.stdout}\n{strict.stdout}")
 
 
-@pytest.mark.parametrize(("options", "status"), [((), 0), (("--strict",), 1), (("--engine", "python"), 0)])
-def test_stall_is_a_condition(tmp_path, options, status):
+@pytest.mark.parametrize(("options", "status"), [((), 1), (("--no-strict",), 0), (("--engine", "python"), 1)])
+def test_stall_is_a_violation_or_else_a_condition(tmp_path, options, status):
     actual, verdict = check(tmp_path, WATCHDOG, *options)
     assert actual == verdict["exit_status"] == status
     need = {"inputs": [], "old_messages": False, "certain": True, "untimely_timeouts": True}
     assert verdict["needs"] == {"somebody_serves": [need]}
     assert [(stall["property"], stall["certain"]) for stall in verdict["stalls"]] == [("somebody_serves", True)]
-    assert "violated" not in {item["result"] for search in verdict["explorations"] for item in search["properties"]}
+    assert [row["property"] for row in verdict["table"] if row["mark"] == "violated"] == ["somebody_serves"] * status
 
 
 def test_fix_has_no_condition(tmp_path):
@@ -82,7 +82,7 @@ def test_limited_depth_names_the_omitted_test(tmp_path):
 
 def test_api_has_the_stall():
     result = api.check(api.parse(WATCHDOG))
-    assert result
+    assert result.answer == "violated"
     assert list(result.conditions) == [stall.violated_property for stall in result.stalls] == ["somebody_serves"]
 
 
@@ -93,24 +93,24 @@ def test_dead_end_is_a_violation_with_an_explanation(tmp_path):
 
 
 def test_dead_end_beyond_the_bounds_decides_only_a_strict_check(tmp_path):
-    status, verdict = check(tmp_path, LATE_DEAD_END)
+    status, verdict = check(tmp_path, LATE_DEAD_END, "--no-strict")
     assert (status, verdict["beyond_bounds"]["within"]) == (0, "1 node, term <= 3")
     assert check(tmp_path, LATE_DEAD_END, "--strict", "--trace", "run.json")[0] == 1
     assert run(tmp_path, "replay", LATE_DEAD_END, "run.json", "--events").returncode == 1
 
 
-@pytest.mark.parametrize("options", [(), ("--strict",)])
+@pytest.mark.parametrize("options", [("--no-strict",), ()])
 def test_saved_stall_keeps_the_earlier_counterexample(options, tmp_path):
     earlier = (ROOT / "tests/released/e09938cc/safety.json").read_text()
     (tmp_path / "run.json").write_text(earlier)
     for _ in range(2):
-        assert run(tmp_path, "check", WATCHDOG, "--trace", "run.json", *options).returncode == len(options)
+        assert run(tmp_path, "check", WATCHDOG, "--trace", "run.json", *options).returncode == 1 - len(options)
         assert json.loads((tmp_path / "run.json").read_text())["version"] == 4
         assert [path.read_text() for path in tmp_path.glob("run.*.json")] == [earlier]
 
 
 def test_saved_stall_shows_whether_an_edit_fixes_it(tmp_path):
-    assert run(tmp_path, "check", WATCHDOG, "--trace", "run.json").returncode == 0
+    assert run(tmp_path, "check", WATCHDOG, "--trace", "run.json").returncode == 1
     assert valid("trace", (tmp_path / "run.json").read_text())["version"] == 4
     assert run(tmp_path, "replay", WATCHDOG, SAVED_STALL).returncode == 0
     assert run(tmp_path, "replay", WATCHDOG, "run.json").returncode == 0

@@ -29,7 +29,7 @@ def check(folder, text, *options):
 
 def test_violation_beyond_the_bounds_matches_golden(tmp_path):
     write_spec(tmp_path, LATE_BUG)
-    plain, strict = (run_cli("check", "late.elect", *options, cwd=tmp_path) for options in ((), ("--strict",)))
+    plain, strict = (run_cli("check", "late.elect", *options, cwd=tmp_path) for options in (("--no-strict",), ()))
     assert (plain.returncode, strict.returncode) == (0, 1)
     assert_golden(Path(__file__).parents[1] / "golden/beyond_bounds.txt", f"{plain.stdout}\n{strict.stdout}")
 
@@ -58,13 +58,13 @@ def test_violation_beyond_the_bounds_matches_golden(tmp_path):
     ids=["term", "size", "argument", "field"],
 )
 def test_suggested_check_covers_the_violation(tmp_path, text, within):
-    status, verdict = check(tmp_path, text)
+    status, verdict = check(tmp_path, text, "--no-strict")
     assert (status, verdict["answer"], verdict["beyond_bounds"]["within"]) == (0, "holds within bounds", within)
     assert check(tmp_path, text, "--within", within)[0] == 1
 
 
-def test_strict_saves_a_run_that_replays(tmp_path):
-    status, verdict = check(tmp_path, LATE_BUG, "--strict", "--trace", tmp_path / "run.json")
+def test_violation_beyond_the_bounds_is_saved_and_replays(tmp_path):
+    status, verdict = check(tmp_path, LATE_BUG, "--trace", tmp_path / "run.json")
     assert (status, verdict["exit_status"], verdict["beyond_bounds"]["property"]) == (1, 1, "low")
     assert run_cli("replay", tmp_path / "late.elect", tmp_path / "run.json", "--events").returncode == 1
 
@@ -127,15 +127,28 @@ def test_unfinished_walks_make_only_a_strict_check_unknown(tmp_path, monkeypatch
         raise error
 
     monkeypatch.setattr(walks, "compile_walker", stop)
-    status, verdict = check(tmp_path, LATE_BUG, "--strict")
+    status, verdict = check(tmp_path, LATE_BUG, "--total-time", "1h")
     assert (status, verdict["exit_status"], verdict["answer"]) == (3, 3, "unknown")
-    assert check(tmp_path, LATE_BUG)[0] == 0
+    assert check(tmp_path, LATE_BUG, "--total-time", "1h", "--no-strict")[0] == 0
 
 
 @pytest.mark.parametrize("compiler", ["missing-compiler", "false"])
-def test_strict_check_is_unknown_without_a_working_compiler(tmp_path, monkeypatch, compiler):
+def test_walks_are_not_covered_without_a_working_compiler(tmp_path, monkeypatch, compiler):
     monkeypatch.setenv("ONELEADER_CC", compiler)
-    assert [check(tmp_path, LATE_BUG, *options)[0] for options in ((), ("--strict",))] == [0, 3]
+    status, verdict = check(tmp_path, LATE_BUG)
+    assert status == 0
+    assert verdict["skipped_tests"]
+
+
+def test_walks_continue_with_the_time_that_the_searches_leave(tmp_path, monkeypatch):
+    compile_walker = walks.compile_walker
+
+    def stop_once(*_, **_options):
+        monkeypatch.setattr(walks, "compile_walker", compile_walker)
+        raise OutOfTimeError
+
+    monkeypatch.setattr(walks, "compile_walker", stop_once)
+    assert check(tmp_path, LATE_BUG, "--total-time", "1h", "--jobs", "1")[0] == 1
 
 
 def test_size_that_two_checks_share_is_listed_once(tmp_path):

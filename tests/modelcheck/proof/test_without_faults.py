@@ -12,6 +12,7 @@ import pytest
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.explain import write_certificate
+from oneleader.modelcheck.proof.explain.proof_table import tabulate_proof
 from oneleader.modelcheck.proof.explain.verdict_json import proof_to_json
 from oneleader.modelcheck.proof.explain.write_certificate import save_certificate
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
@@ -111,7 +112,7 @@ def test_property_is_not_proved_if_excluded_fault_is_allowed(without: str, missi
 
 
 def test_report_and_json_list_excluded_faults(proof: Proof, certificate: Path) -> None:
-    told = proof_to_json(proof, False, "", None, 0.0)
+    told = proof_to_json(proof, tabulate_proof(proof, None), "", None, 0.0)
     assert told["answer"] == "proved"
     assert [part["without"] for part in told["stated_without"]] == [["restart"], ["pause"]]
     assert told["faults"][0] == {"fault": "pause", "up_to": None, "of": "node"}

@@ -27,7 +27,8 @@ def take_walks(agenda: Agenda, options: Options) -> tuple[()]:
     """Walk within and beyond the bounds, and note what the walks find in `agenda.walks`."""
     request, walks = agenda.request, agenda.walks
     assert request.walks is not None
-    run = replace(options.run, pending=None).take_share(TIME_SHARE).within(options.limits.seconds or None)
+    share = TIME_SHARE if any(entry.is_open for entry in agenda.record.entries) else 1.0
+    run = replace(options.run, pending=None).take_share(share).within(options.limits.seconds or None)
     safe = [entry.model for entry in agenda.record.entries if entry.is_safe]
     found = find_walk_violation(
         request.protocol,

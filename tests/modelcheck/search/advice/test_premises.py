@@ -1,4 +1,4 @@
-"""A safety property whose premise is never true gets a warning, which fails only a strict check."""
+"""A safety property whose premise is never true fails a check, unless another check may meet it."""
 
 import json
 
@@ -67,8 +67,10 @@ def test_premises_of_recipe_are_met_without_a_search(recipes):
     assert not find_unmet(edit_production(*recipes), PYTHON.with_limits(max_depth=1))
 
 
-@pytest.mark.parametrize(("options", "status"), [((), HOLDS), (("--strict",), VIOLATED)])
-def test_only_strict_check_fails(tmp_path, options, status):
+@pytest.mark.parametrize(
+    ("options", "status"), [((), VIOLATED), (("--no-strict",), HOLDS), (("--within", "2 nodes"), HOLDS)]
+)
+def test_only_a_whole_and_strict_check_fails(tmp_path, options, status):
     (tmp_path / "p.elect").write_text(VACUOUS)
     result = run_cli("check", "p.elect", "--json", *options, cwd=tmp_path)
     assert result.returncode == status
@@ -81,7 +83,7 @@ def test_only_strict_check_fails(tmp_path, options, status):
     [
         ("safety asks_first: away implies asked", "asks_first"),
         ("reachable leaves: away", "leaves"),
-        ("action come_back if away: away := false", "come_back"),
+        ("action come_back if away: away := false", "line 8"),
     ],
     ids=["premise", "reachable", "code"],
 )
@@ -89,3 +91,7 @@ def test_proof_is_judged_by_checks_of_requested_sizes(item, named):
     result = api.prove(api.parse(SPEC.format(item) + "check full: 3 nodes\n"), sizes=[2])
     assert result.exit_status == HOLDS
     assert named in " ".join(result.warnings)
+
+
+def test_proof_fails_if_no_check_meets_a_premise():
+    assert [cell.name for cell in api.prove(api.parse(VACUOUS), sizes=[2]).table.violations] == ["s"]

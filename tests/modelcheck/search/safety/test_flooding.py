@@ -57,7 +57,7 @@ def _flood_at_once(monkeypatch):
     monkeypatch.setattr(budgets, "STATES_BEFORE_FLOODING", 1)
     monkeypatch.setattr(budgets, "WALK_STEPS", 10_000)
     monkeypatch.setattr(budgets, "WITNESS_WALK_STEPS", 10_000)
-    monkeypatch.setattr(checking, "add_blocking_bounds", lambda _spec, _check, verdict, _: verdict)
+    monkeypatch.setattr(checking, "judge_coverage", lambda _spec, _check, verdict, _: verdict)
     flooded_search._get_choice_cell.cache_clear()
 
 

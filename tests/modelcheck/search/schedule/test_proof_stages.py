@@ -78,7 +78,7 @@ def test_proof_ends_a_search_that_would_take_hours():
     ids=["early witness", "late witness", "dead code", "dead end"],
 )
 def test_proved_models_still_need_witnesses_and_liveness(addition, status, methods, monkeypatch, stored_proof):
-    monkeypatch.setattr("oneleader.api.checking.add_blocking_bounds", lambda _spec, _check, verdict, _: verdict)
+    monkeypatch.setattr("oneleader.api.checking.judge_coverage", lambda _spec, _check, verdict, _: verdict)
     text = f"{COUNTERS}{addition}\ncheck large: 4, 5 nodes, count <= 2, copy <= 2\n"
     result = api.check(api.parse(text.replace("add:", "add if count < 2:")), jobs=1)
     assert (result.exit_status, [search.is_proved for search in result.verdicts[0].explorations]) == (status, methods)

@@ -1,0 +1,54 @@
+"""Show the table of properties against sizes, as text and as JSON."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from oneleader.modelcheck.render.labels import name_property, summarize_properties
+from oneleader.modelcheck.render.layout import format_table
+from oneleader.modelcheck.search.table import Mark, Size, Table
+from oneleader.spec.protocol import PropertyKind, Protocol
+
+NOT_CHECKED = "not checked"
+
+
+def describe_size(protocol: Protocol, size: Size) -> str:
+    """Name a column, as in `3 nodes` or `any number of clients, 1 lock_service`."""
+    return ", ".join(
+        f"any number of {kind.name}s" if number is None else f"{number} {kind.name}{'' if number == 1 else 's'}"
+        for kind, number in zip(protocol.kinds, size, strict=True)
+    )
+
+
+def list_claim_rows(table: Table) -> list[str]:
+    """Return the properties that have a cell, except for `reachable` ones, which only guard against vacuity."""
+    sanity = {claim.name for claim in table.protocol.properties if claim.kind is PropertyKind.REACHABLE}
+    return [name for name in table.names if table.get_row(name) and name not in sanity]
+
+
+def format_differences(table: Table, width: int) -> Iterator[str]:
+    """Yield the table if the mark of some property depends on the size. Properties with the same marks share a line."""
+    names = list_claim_rows(table)
+    if all(len({cell.mark for cell in table.get_row(name)}) == 1 for name in names):
+        return
+    groups: dict[tuple[Mark | None, ...], list[str]] = {}
+    for name in names:
+        cells = (table.get_cell(name, size) for size in table.sizes)
+        groups.setdefault(tuple(cell.mark if cell else None for cell in cells), []).append(name)
+    labels = [
+        name_property(own[0]) if len(own) == 1 else summarize_properties(table.protocol, own, max_named=1)
+        for own in groups.values()
+    ]
+    heads = [describe_size(table.protocol, size).replace("any number of", "any").split(", ") for size in table.sizes]
+    columns = [
+        [*head, *(NOT_CHECKED if (mark := marks[index]) is None else mark.value for marks in groups)]
+        for index, head in enumerate(heads)
+    ]
+    first = [*[""] * len(table.protocol.kinds), *(f"  {label}" for label in labels)]
+    parts = [[first]]
+    for column in columns:
+        if len(parts[-1]) > 1 and max(map(len, format_table(list(zip(*parts[-1], column, strict=True))))) > width:
+            parts.append([first])
+        parts[-1].append(column)
+    for part in parts:
+        yield from format_table(list(zip(*part, strict=True)))
