@@ -101,7 +101,3 @@ def _log_startup(node: Node, process: Process[Any, Any]) -> None:
     if config.coordination is not None:
         default_note = "" if LEASE in config.timers else " (spec default)"
         log.info("%s requests leases of %s%s", settings.me, format_duration_range(settings.lease), default_note)
-
-
-# This name is from version 0.1.0.
-at_work = run_node

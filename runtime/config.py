@@ -17,7 +17,6 @@ from oneleader.runtime.configuration.validation import settings_of
 from oneleader.runtime.process import Name, Process
 
 __all__ = [
-    "BadConfig",
     "Config",
     "ConfigError",
     "Settings",
@@ -27,7 +26,6 @@ __all__ = [
     "read_config",
     "read_settings",
     "settings_of",
-    "whom",
 ]
 
 
@@ -116,11 +114,3 @@ def read_cluster_members(
         raise ConfigError(f"{path}: {problem}") from None
     members = tuple(sorted(settings.addresses)) if node is None else ()
     return config.cluster, members or (settings.me,)
-
-
-# This name is from version 0.1.0.
-BadConfig = ConfigError
-
-
-whom = read_cluster_members
-"""The name that released programs may use."""

@@ -28,7 +28,7 @@ MAX_TOKEN: Final = 2**63 - 1
 """The largest integer that a database can store."""
 
 
-class Fenced(Exception):  # noqa: N818 (a released name)
+class Fenced(Exception):  # noqa: N818 (the manual shows this name)
     """The fencing token is stale, so its leader has been deposed. Nothing was written.
 
     The caller should stop acting as leader and should not retry.

@@ -230,11 +230,6 @@ class Node(NodeCore):
         """Do what `await_call` does, but block the calling thread."""
         return block_on_loop(self.loop, start)
 
-    # Released programs may use these names.
-    likely = NodeCore.list_successors
-    look = NodeCore.check_leadership
-    ignored = overdue_block_count
-
 
 @contextlib.asynccontextmanager
 async def open_node(
@@ -286,7 +281,3 @@ async def open_node(
         creates_state=creates_state,
     ) as node:
         yield node
-
-
-# This name is from version 0.1.0.
-NodeFailed = NodeFailedError

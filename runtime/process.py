@@ -220,7 +220,7 @@ class Process(Generic[StateT, MessageT]):
     spec_names: tuple[str, ...] = ()
     """The identifiers of the spec: its semantic identity, followed by hashes of equivalent source texts.
 
-    Older nodes and state files use the hashes. Empty in modules that were generated before identities existed.
+    An old state file identifies its spec by one of the hashes.
     """
 
     predecessor: Predecessor | None = None

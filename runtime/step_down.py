@@ -86,7 +86,3 @@ def can_choose_successor(process: Process[Any, Any]) -> bool:
 
 def _is_leader(replica: Replica) -> bool:
     return replica.token is not None
-
-
-# This name is from version 0.1.0.
-CannotLeave = CannotStepDownError

@@ -329,7 +329,7 @@ class Storage:
             self._unusable = self._unusable or f"The state file {self._path} was closed."
 
     def _finish_file(self) -> None:
-        """Leave the state at its path, if possible in the format that earlier releases read."""
+        """Leave the state at its path, if possible as plain rows, which any SQLite client can read."""
         if self._unusable is None:
             try:
                 with self._record_failure():
@@ -337,7 +337,7 @@ class Storage:
                         self._write_back()
                     self._writer.convert_to_rows(self._held.fields)
             except StorageError as error:
-                log.warning("%s could not be converted to the format that earlier releases read: %s", self._path, error)
+                log.warning("%s could not be converted to plain rows: %s", self._path, error)
         if self._unusable is not None:
             with contextlib.suppress(StorageError):  # The failure has been reported.
                 self._preserve()

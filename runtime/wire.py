@@ -116,8 +116,3 @@ def _build_fields(state: Any, durable: tuple[str, ...]) -> Fields:
     decoders = {name: msgspec.msgpack.Decoder(types[name]).decode for name in durable}
     encoder = msgspec.msgpack.Encoder(order="deterministic")
     return Fields(lambda value: _encode_checked(encoder, value), decoders)
-
-
-# These names are from version 0.1.0.
-TooLarge = NumberTooLargeError
-Unreadable = MessageDecodeError

@@ -161,7 +161,7 @@ def _replay_step(model: Model, number: int, state: State, saved: SavedStep, *, m
 
 
 def _reword_old_failure(reason: str) -> str:
-    """Translate a runtime error from the wording that Oneleader 0.1.0 saved in trace files."""
+    """Translate a runtime error from the wording in the oldest trace files."""
     if reason == "this place is reached":
         return UNREACHABLE_REACHED
     return re.sub(r"^(\S+(?: \w+)? = \S+) is no ", r"\1 is outside the range of ", reason)

@@ -22,7 +22,7 @@ from oneleader.spec.traversal import renumber_locals
 
 MAX_REMEMBERED = 1_000
 PASSED_CHECKS = Store("encoding-checks", max_entries=2_000)
-"""The results of every kind of self-check. Under a new name, nothing would evict the files of earlier releases."""
+"""The results of every kind of self-check. Under a new name, nothing would evict the existing files."""
 
 _passed: dict[str, str] = {}
 """The results of the checks that this process knows to have passed, as JSON."""

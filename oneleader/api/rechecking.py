@@ -127,7 +127,7 @@ def run_recheck(
 def withdraw_vacuous_guarantees(verdict: CertificateVerdict) -> CertificateVerdict:
     """Remove from a verdict the guarantees about generated nodes, if its spec cannot have such nodes.
 
-    Release 0.3.0 wrote such certificates. Their claims about the spec itself are unaffected.
+    An old certificate can list such guarantees. Its claims about the spec itself are unaffected.
     """
     if not verdict.guarantees or verdict.spec is None or (obstacle := find_generation_obstacle(verdict.spec)) is None:
         return verdict

@@ -63,7 +63,7 @@ class ClaimRequest:
     timeout: float
     slack: ZoneSlack | None = None
     only_reads: bool = False
-    """Whether to only look for a claim of release 0.3.0 or earlier. Without one, the result is `SlotStatus.FREE`."""
+    """Whether to only look for a legacy claim. Without one, the result is `SlotStatus.FREE`."""
 
     @property
     def slot(self) -> int:

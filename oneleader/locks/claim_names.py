@@ -2,13 +2,13 @@
 
 There are two formats:
 
-1. `JOB:DIGEST`, of release 0.3.0, hashes the names of the parameters and the JSON of all their values.
+1. `JOB:DIGEST` hashes the names of the parameters and the JSON of all their values.
 2. `JOB:2:DIGEST` hashes the function's full name and the values by their position. It gives equal values one form, and
    omits those that equal their default. It survives a renamed parameter, and one that is added with a default.
 
-A call claims both, so that it excludes the clients of either format. Format 1 survives a renamed function. Two
+A call claims both, because a store may hold claims of either format. Format 1 survives a renamed function. Two
 functions that differ in both their own names and those of their parameters share no claim. A call also reads the names
-that release 0.3.0 gave it before its last optional parameters were added.
+that format 1 gave it before its last optional parameters were added.
 
 The value of `key` is claimed as `JOB:key:DIGEST`, so that it is never mistaken for the arguments of another call.
 """
@@ -44,7 +44,7 @@ class ClaimNames(NamedTuple):
     claimed: Sequence[str]
     """In the order in which every client claims them, which prevents deadlocks."""
     read: Sequence[str] = ()
-    """Only the claims of release 0.3.0 count under these. Later releases also claim a name in format 2."""
+    """Only legacy claims count under these, because any other claim also has a name in format 2."""
     inexact: Sequence[str] = ()
     """The names that a call with other parameters can have too."""
 
@@ -95,7 +95,7 @@ class CallNamer:
         old_names = []
         for count in range(len(omitted), -1, -1):
             kept = {each.name: arguments[each.name] for each in self._parameters if each.name not in omitted[count:]}
-            with contextlib.suppress(TypeError, ValueError):  # a default that release 0.3.0 rejected
+            with contextlib.suppress(TypeError, ValueError):  # a default that format 1 cannot express
                 old_names.append(f"{self._job}:{_hash_json(kept)}" if kept else self._job)
         return [*old_names[:1], name], old_names[1:]
 

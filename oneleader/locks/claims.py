@@ -3,7 +3,7 @@
 All claims of a job are one JSON record, which is changed by compare-and-swap. A slot is identified by its start, in
 milliseconds since the Unix epoch. `now` and expiry times are Unix times on the store's clock.
 
-Release 0.2.0 rewrites the same record and drops the fields that it does not know, so the format cannot gain any.
+A client rewrites the whole record, so one of the previous release drops any field that is added.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ class SlotClaim(msgspec.Struct, frozen=True, array_like=True):
 
     @property
     def calendar(self) -> str | None:
-        """The digest of the claim's calendar. It is empty if there is none, and None up to release 0.3.0."""
+        """The digest of the claim's calendar. It is empty if there is none, and None in a legacy claim."""
         _, separator, calendar = self.owner.partition(":")[0].partition(".")
         return calendar if separator else None
 
@@ -81,7 +81,7 @@ class JobClaims(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         return slot if slot in self.slots else next(near, slot)
 
     def select_legacy_claims(self) -> JobClaims:
-        """Return the record with only the claims that releases up to 0.3.0 have made."""
+        """Return the record with only the legacy claims, which were stored without a calendar field."""
         return replace(self, slots={slot: claim for slot, claim in self.slots.items() if claim.calendar is None})
 
     def raise_tokens(self, minimum: int) -> JobClaims:

@@ -54,7 +54,7 @@ _RANDOM = Random()
 
 
 class RejectedWithinTimeoutError(RejectedError, TimeoutError):
-    """A `RejectedError` of a lock that has a timeout. Programs for release 0.2.0 catch it as a `TimeoutError`."""
+    """A `RejectedError` of a lock that has a timeout. Its caller may catch only `TimeoutError`."""
 
 
 @runtime_checkable

@@ -32,7 +32,7 @@ class LockLostError(Exception):
 
 
 class ReentryWithinTimeoutError(RuntimeError, TimeoutError):
-    """A lock with a timeout would wait for its own holder. Programs for release 0.3.0 catch a `TimeoutError`."""
+    """A lock with a timeout would wait for its own holder. Its caller may catch only `TimeoutError`."""
 
 
 class Lease:

@@ -22,7 +22,7 @@ import msgspec
 
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.process import Name
-from oneleader.runtime.rejoin.peer_registry import UNRECORDED_BIRTH, PeerRegistry, States
+from oneleader.runtime.rejoin.peer_registry import UNRECORDED_BIRTH, PeerRegistry
 from oneleader.runtime.storage import DurableStore
 from oneleader.runtime.transport.dialling import describe_refusal
 from oneleader.runtime.transport.handshake import Refusal, Rival
@@ -69,8 +69,6 @@ class Disputes:
         self._size = len(settings.founders) or sum(settings.sizes.values())
         fields = store.load()
         self._refusals = dict(STORED.decode(fields[ROW])) if ROW in fields else {}
-        self._strangers: dict[Name, Name] = {}
-        """The peers that know a node which this one does not list, each with such a node."""
         self._caller: tuple[float, str] | None = None
         """Until when a refused incoming connection counts, and the detail of its refusal."""
 
@@ -95,8 +93,6 @@ class Disputes:
             return False
         if self._is_empty:
             return True
-        if rival is None and refusal.reason is Reason.STRANGER and not self._settings.founders:
-            rival = Rival(UNRECORDED_BIRTH)  # An earlier release says nothing about its state, and never yields.
         # A state cannot change its members, so a foreign node is answering at the address of a peer that is known.
         return rival is not None and peer not in self._registry.known and self._is_older(rival)
 
@@ -113,15 +109,6 @@ class Disputes:
         if self._refusals.pop(peer, None) is not None:
             self._persist()
 
-    def record_states(self, peer: Name, states: States) -> None:
-        """Compare the nodes that `peer` has met with the members, because an earlier release does not compare lists."""
-        met = (Name(kind, number) for kind, number, _ in states.met)
-        stranger = next((node for node in met if node.number >= self._settings.sizes.get(node.kind, 0)), None)
-        if stranger is None or self._settings.founders:
-            self._strangers.pop(peer, None)
-        else:
-            self._strangers[peer] = stranger
-
     def _persist(self) -> None:
         self._store.store({ROW: msgspec.msgpack.encode(tuple(self._refusals.items()))})
 
@@ -136,8 +123,6 @@ class Disputes:
                 )
             if not self._is_empty:
                 continue
-            if peer in self._strangers:
-                return f"its state is empty, and {peer} has more members, such as {self._strangers[peer]}. {fix}"
             if (refusal := self._get_refusal(peer)) is not None and refusal.reason in INCOMPATIBLE:
                 return (
                     f"its state is empty, and {peer} may hold the cluster's state: {describe_refusal(refusal)}. "

@@ -33,7 +33,7 @@ class Prober:
         self._heard_at: dict[int, float] = {}
 
     def greeting(self) -> bytes:
-        """Return the note that tells a new peer that this node answers probes, which older releases do not."""
+        """Return the note that tells a new peer that this node answers probes."""
         return msgspec.msgpack.encode(Probe(self._number, wants_reply=False))
 
     def handle_note(self, text: bytes) -> None:

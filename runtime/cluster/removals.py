@@ -51,7 +51,7 @@ class Departures(msgspec.Struct, frozen=True, array_like=True, tag="departures")
     founder_addresses: frozenset[tuple[int, str]] = frozenset()
     """The last addresses of the founders that have left."""
     generations: frozenset[tuple[int, int]] = frozenset()
-    """The generations above 0 that each node has had. Release 0.5.0 neither sends nor reads them."""
+    """The generations above 0 that each node has had."""
 
     def find_generation(self, number: int) -> int:
         return max((generation for node, generation in self.generations if node == number), default=0)
@@ -102,8 +102,6 @@ class Removals:
     ) -> None:
         self._settings, self._replica, self._registry, self._store = settings, replica, registry, store
         self._tell, self._dial = tell, dial
-        self.old_peers: set[Name] = set()
-        """The peers that run release 0.5.0, for which a removal is final."""
         fields = store.load()
         self.departures = DEPARTURES.decode(fields[ROW]) if ROW in fields else Departures()
         self._exclusion = find_exclusion(fields)
@@ -141,16 +139,12 @@ class Removals:
         """Return the note to send first on a new connection."""
         return msgspec.msgpack.encode(self.departures)
 
-    def handle_note(self, sender: Name, text: bytes) -> None:
+    def handle_note(self, text: bytes) -> None:
         """Handle a note from a peer, ignoring notes of other types."""
         try:
             news = DEPARTURES.decode(text)
         except (msgspec.MsgspecError, ValueError):
             return
-        _tag, *entries = msgspec.msgpack.decode(text)
-        self.old_peers.discard(sender)
-        if len(entries) < len(Departures.__struct_fields__):
-            self.old_peers.add(sender)
         self.record(news)
 
     def record(self, news: Departures) -> None:
@@ -176,7 +170,7 @@ class Removals:
             return
         if refusal.generation < self.departures.find_generation(me.number):  # The peer has missed a return.
             return
-        # Releases before 0.5.0 only delete the address. A member calls a founder a stranger for no other reason.
+        # A state file may record a removal only by lacking the address. Nothing else makes a founder a stranger.
         is_forgotten = refusal.reason is Reason.STRANGER and not is_from_namesake(refusal, me)
         if refusal.is_removed or (is_forgotten and me.number in self._settings.founders and self._registry.is_empty):
             self._accept_removal()

@@ -177,7 +177,7 @@ def _parse_number(version: str) -> int:
 
 
 def _touch(*paths: Path) -> None:
-    """Make files look recent, so that a cleaner keeps them. A file of an earlier release may not allow that."""
+    """Make files look recent, so that a cleaner keeps them. The permissions of a file may not allow that."""
     for path in paths:
         with suppress(OSError):
             os.utime(path, follow_symlinks=False)

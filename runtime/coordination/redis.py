@@ -50,7 +50,7 @@ MIN_RESTART_WAIT_SECONDS = 2.0
 POLL_INTERVAL_SECONDS = 1.0
 """Seconds between two reads of the lock by a waiter that has no subscription."""
 
-# EXISTS may fail, because the ACL that release 0.2.0 documented does not allow it.
+# EXISTS may fail, because an ACL may not allow it.
 STATE = """
 local since, me = tonumber(ARGV[1]), ARGV[2]
 local found = redis.pcall('HMGET', KEYS[1], 'holder', 'token', 'until')

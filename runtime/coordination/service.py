@@ -97,7 +97,3 @@ class LockService(Protocol):
         Calling this again does nothing.
         """
         ...
-
-
-# This name is from version 0.1.0.
-Unavailable = UnavailableError

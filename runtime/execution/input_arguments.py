@@ -11,12 +11,6 @@ from oneleader.runtime.process import Accepted, Everyone, Name, Process
 NATURALS: Final = range(2**63)
 
 
-class UnknownInputError(ValueError, KeyError):
-    """The spec has no input or action with this name. Released programs catch either base class."""
-
-    __str__ = ValueError.__str__
-
-
 def accepts_arguments(process: Process[Any, Any], everyone: Everyone, name: str, arguments: tuple[Any, ...]) -> bool:
     """Return whether the input or action `name` accepts `arguments`."""
     accepted = process.arguments.get(name, ())
@@ -67,7 +61,7 @@ def _list_parameters(process: Process[Any, Any], name: str) -> list[str]:
 
 def _check_name(process: Process[Any, Any], name: str) -> None:
     if name not in process.inputs and name not in process.actions:
-        raise UnknownInputError(f"unknown input {name!r}. {_describe_inputs(process)}")
+        raise ValueError(f"unknown input {name!r}. {_describe_inputs(process)}")
 
 
 def _describe_inputs(process: Process[Any, Any]) -> str:

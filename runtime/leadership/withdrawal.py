@@ -25,8 +25,8 @@ class Cause(Enum):
 
     EXCEPTION = auto()
     """The application's work ended with an exception."""
-    NO_GRANTS = auto()
-    """Too few of the connected peers have the lease layer, or a member refuses the node (see `cluster.disputes`)."""
+    DISPUTE = auto()
+    """A member refuses the node (see `cluster.disputes`)."""
     OVERDUE = auto()
     """A block of an earlier term has not ended or the work has stalled, so it may never go on."""
     NO_CONTROL_FILE = auto()
@@ -46,7 +46,7 @@ class Withdrawal:
     def attach(self, replica: Replica) -> None:
         """Follow the replica of a node that was reopened, and that has yet to meet its peers."""
         self._replica = replica
-        self._reasons.pop(Cause.NO_GRANTS, None)
+        self._reasons.pop(Cause.DISPUTE, None)
         self._apply()
 
     @property

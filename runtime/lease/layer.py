@@ -1,6 +1,6 @@
 """Apply the rules of the lease layer to a running process, with its clock, disk and network.
 
-The layer's messages are transport notes, which nodes of earlier releases ignore.
+The layer's messages are transport notes.
 """
 
 from __future__ import annotations

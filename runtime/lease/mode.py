@@ -1,7 +1,6 @@
 """Decide whether a node acts only with grants, and whether that guarantees one leader at a time in its cluster.
 
-The setting `exclusive` decides. Without it, the answer is yes, unless the cluster is older than the lease layer. A
-state file of an earlier release shows that it is. A node with a new state file finds out from its peers.
+A node acts only with grants unless it has `exclusive = false`.
 """
 
 from __future__ import annotations
@@ -20,9 +19,9 @@ from oneleader.runtime.storage import DurableStore
 log = logging.getLogger("oneleader")
 
 ROW: Final = "exclusive by default"
-"""The name of the stored field, which is None until the node knows. Earlier releases did not write it."""
+"""The name of a stored field that is always set to true. After a rollback, the previous release would otherwise lead
+without grants."""
 STORED = msgspec.msgpack.Decoder(bool | None)
-HOW_TO_ENABLE: Final = "once all nodes run this release, set `exclusive = true` and restart them one at a time"
 
 
 class ModeNote(msgspec.Struct, frozen=True, array_like=True, tag="exclusive"):
@@ -52,14 +51,14 @@ class Exclusivity:
 
 def create_initial_fields() -> dict[str, bytes]:
     """Return the initial fields of a state file that is being created now."""
-    return {ROW: msgspec.msgpack.encode(None)}
+    return {ROW: msgspec.msgpack.encode(True)}
 
 
 class ExclusiveMode:
     """One node's mode, and those of its peers.
 
     `setting` is the value of `exclusive`, and `find_unmet` returns what is not proved for the cluster at present, if
-    anything. `tell` sends a note to all peers. Methods that learn something may raise `StorageError`.
+    anything. The constructor may raise `StorageError`.
     """
 
     def __init__(
@@ -69,20 +68,16 @@ class ExclusiveMode:
         setting: bool | None,
         find_unmet: Callable[[], str],
         store: DurableStore,
-        tell: Callable[[bytes], None],
     ) -> None:
         self._me, self._terms, self._setting, self._find_unmet = me, terms, setting, find_unmet
-        self._store, self._tell = store, tell
-        fields = store.load()
-        self._default: bool | None = STORED.decode(fields[ROW]) if ROW in fields else False
         self._peer_modes: dict[Name, ModeNote] = {}
-        self.old_peers: set[Name] = set()
-        """The peers that last ran a release without leader leases, and so grant nothing."""
+        if store.load().get(ROW) != (fields := create_initial_fields())[ROW]:
+            store.store(fields)
 
     @property
     def enabled(self) -> bool:
         """Whether this node acts only with grants."""
-        return self._default is not False if self._setting is None else self._setting
+        return self._setting is not False
 
     def greeting(self) -> bytes:
         """Return the note to send first on a new connection."""
@@ -97,40 +92,15 @@ class ExclusiveMode:
             level = logging.INFO if self._setting is False else logging.WARNING
             log.log(level, "two leaders can overlap, because %s", self._explain_gap(()))
 
-    def record_connection(self, peer: Name, has_lease_layer: bool) -> None:
-        """Record whether the release of a peer that has just connected has the lease layer."""
-        if has_lease_layer:
-            self.old_peers.discard(peer)
-        elif peer not in self.old_peers:
-            self.old_peers.add(peer)
-            self._peer_modes.pop(peer, None)
-            self._handle_gap(peer, is_old_cluster=True)
-
-    def handle_note(self, peer: Name, text: bytes, is_quorum: Callable[[frozenset[int]], bool]) -> None:
+    def handle_note(self, peer: Name, text: bytes) -> None:
         """Handle a note from `peer`, ignoring notes of other types."""
         try:
             note = NOTES.decode(text)
         except (msgspec.MsgspecError, ValueError):
             return
         before, self._peer_modes[peer] = self._peer_modes.get(peer), note
-        if not note.enabled and note != before:
-            self._handle_gap(peer, is_old_cluster=not note.configured)
-        enabled_peers = {name.number for name, mode in self._peer_modes.items() if mode.enabled}
-        if self._default is None and is_quorum(frozenset({self._me.number, *enabled_peers})):
-            self._store_default(True)
-
-    def _handle_gap(self, peer: Name, *, is_old_cluster: bool) -> None:
-        """Warn that `peer` acts without grants. If the cluster has always done so, a new node follows suit."""
-        was_enabled = self.enabled
-        if self._default is None and is_old_cluster:
-            self._store_default(False)
-            self._tell(self.greeting())
-        if was_enabled:
+        if self.enabled and not note.enabled and note != before:
             log.warning("two leaders can overlap, because %s", self._explain_gap((peer,)))
-
-    def _store_default(self, enabled: bool) -> None:
-        self._store.store({ROW: msgspec.msgpack.encode(enabled)})
-        self._default = enabled
 
     def describe(self, peers: Iterable[Name]) -> Exclusivity:
         """Return the state of the guarantee in a cluster whose other members are `peers`."""
@@ -144,11 +114,7 @@ class ExclusiveMode:
             return f"{self._me} has `exclusive = false`"
         if unmet := self._find_unmet():
             return f"it is not proved that {unmet}"
-        if not self.enabled:
-            return f"the cluster was started by a release without leader leases; {HOW_TO_ENABLE}"
         for peer in peers:
-            if peer in self.old_peers:
-                return f"{peer} runs a release without leader leases; upgrade it"
             if peer not in self._peer_modes:
                 return f"{peer} has not been reached since {self._me} started, so its setting is unknown"
             if not self._peer_modes[peer].enabled:

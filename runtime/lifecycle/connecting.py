@@ -56,7 +56,7 @@ def create_tcp_transport(
     registry: PeerRegistry,
     greetings: Callable[[], tuple[bytes, ...]],
     strangers: Callable[[], frozenset[Name]],
-    established: Callable[[Name, bool], None],
+    established: Callable[[Name], None],
     refused: Callable[[Name | None, Refusal], None],
     removed: Callable[[], Mapping[Name, int]] = dict,
     create: Callable[..., TcpTransport] = TcpTransport,

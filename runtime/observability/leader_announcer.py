@@ -78,9 +78,6 @@ class LeaderAnnouncer:
         """Return why there might be a leader that this node cannot know about, or None if there cannot be."""
         if isinstance(self._transport, CoordinationTransport):
             return "a lock service does not report who holds the lock"
-        for peer in self._settings.peers:
-            if self._transport.writes_no_notes(peer):
-                return f"{peer} runs an older version that does not announce its leadership"
         return None
 
     def _tick(self) -> None:

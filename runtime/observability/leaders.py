@@ -7,7 +7,6 @@ relay its announcement, for those whose link to it is broken. Nothing else is us
 
 from __future__ import annotations
 
-import re
 import threading
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
@@ -23,14 +22,6 @@ RELAY_FRESHNESS_SECONDS = 1.5
 """A node relays an announcement only if it has heard from the leader directly within this many seconds."""
 MAX_QUOTE_CHARACTERS = 200
 """The maximum number of characters to quote from a peer's note."""
-LEGACY_REASONS = {
-    "leads no more": "lost leadership because {}",
-    "lost leadership": "lost leadership because {}",
-    "stepped down": "stepped down because {}",
-    "has stopped for good": "failed ({})",
-    "failed": "failed ({})",
-}
-"""The current wording of each reason that earlier versions send as `EVENT: CAUSE`."""
 
 
 class LeaderNote(msgspec.Struct, frozen=True, array_like=True, tag="leads"):
@@ -214,7 +205,7 @@ class Leaders:
             self._handle_announcement(who, note.token, note, itself=who == peer)
         elif self._known is not None and self._known.who == peer:
             self._stepped_down = peer, self._known.token
-            self._clear_leader(f"{peer} {_format_peer_reason(note.why)}")
+            self._clear_leader(f"{peer} {_sanitize(note.why)}")
 
     def _handle_announcement(self, who: Name, token: int, note: LeaderNote | FollowerNote, *, itself: bool) -> None:
         """Handle an announcement that `who` is leader. `itself` is true if it came directly from that node."""
@@ -227,7 +218,7 @@ class Leaders:
         elif token > self._highest_token or (token == self._highest_token and (itself or known is None)):
             # An announcement that fails this test is stale, and is ignored.
             since = self._wall() - max(0.0, note.seconds)
-            why = _format_peer_reason(note.why)
+            why = _sanitize(note.why)
             self._set_leader(who, token, since, why, direct=self._clock() if itself else None)
 
     # State changes
@@ -270,13 +261,6 @@ class Leaders:
     def _describe_silence(self, who: Name) -> str:
         """Return the reason for giving up on a leader that did not announce that it stepped down."""
         return f"no message from {who} for {format_duration(self._clock() - self._last_heard[who])}"
-
-
-def _format_peer_reason(why: str) -> str:
-    """Sanitize a reason from a peer, which may start with a node's name, and update an earlier version's wording."""
-    why = _sanitize(why)
-    legacy = re.fullmatch(rf"(\S+ )?({'|'.join(LEGACY_REASONS)}): (.*)", why)
-    return why if legacy is None else (legacy[1] or "") + LEGACY_REASONS[legacy[2]].format(legacy[3])
 
 
 def _sanitize(text: str) -> str:

@@ -5,8 +5,6 @@ SQLite first saves the old page in its journal. A file that is open therefore ha
 one blob. That blob is overwritten in place, without a journal and with one sync, which changes none of SQLite's own
 structures. `runtime.persistence.copies` makes that atomic. Converting between the formats is an ordinary transaction.
 
-Earlier releases can thus open the file of a node that was stopped, and refuse that of a node that has crashed.
-
 WAL mode needs only one sync too. It is not used because it keeps the newest state at the end of a log. If that end is
 damaged, or the log is not copied with its database, SQLite silently reverts to an older state.
 """

@@ -106,9 +106,3 @@ def describe_unusable(problem: str, leftover: str = "the file") -> str:
         f"If this node has never run, remove {leftover}.",
         advise_on_lost_state(),
     )
-
-
-# These names are from version 0.1.0.
-StorageFailed = StorageError
-StorageInUse = StorageInUseError
-ForeignState = ForeignStateError

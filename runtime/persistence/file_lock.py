@@ -2,7 +2,7 @@
 
 SQLite uses a POSIX lock, which a process loses when it closes any descriptor of the file, for example after making a
 backup. Open file description locks do not have that flaw. They conflict with POSIX locks, so taking one on
-SQLite's lock bytes also excludes nodes of earlier releases, and other users of SQLite.
+SQLite's lock bytes also excludes other users of SQLite.
 """
 
 from __future__ import annotations

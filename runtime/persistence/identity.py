@@ -4,7 +4,7 @@ A file belongs to one process of one cluster that runs one spec. Any other file 
 untouched, because a node that forgot its vote, or adopted another node's, could elect a second leader.
 
 A file records every identifier of its spec, including the hash of the text. It therefore still opens when a fix in
-Oneleader gives the same text another identity. Releases before 0.4.0 recorded only the identity, so for their files the
+Oneleader gives the same text another identity. An old file records only the identity, and then the
 operator supplies the hash, in the setting `previous-spec`.
 """
 
@@ -28,7 +28,7 @@ from oneleader.runtime.process import Name
 TEXT_HASH: Final = "spec_sha256"
 """The row that identifies the spec in format version 1."""
 ALIASES: Final = "spec_aliases"
-"""The row with the spec's further identifiers. Releases before 0.4.0 can read a file with it, and remove it."""
+"""The row with the spec's further identifiers. An old file lacks it."""
 FOUNDED_BY: Final = ", founded by "
 """The separator between a cluster's name and its initial members."""
 CONFIGURED_WITH: Final = ", with "

@@ -87,7 +87,7 @@ def advise_on_previous_spec(configured: str | None) -> str:
         )
     # The expected hash is left out, because copying it from here would verify nothing.
     return (
-        "A release before 0.4.0 wrote this file, and a fix in Oneleader can change the identity of an unchanged spec.\n"
+        "This file records only the spec's identity, which a fix in Oneleader can change for an unchanged spec.\n"
         "Set `previous-spec` to the spec hash that the previous package prints for `--version` and logs at startup.\n"
         "If that is the hash of the same text, the node starts with all of its state.\n"
         f"If you have changed the spec, also {change}"

@@ -45,7 +45,7 @@ class Answer(msgspec.Struct, frozen=True, array_like=True, tag="rejoin answer"):
     promise: float = 0.0
     """The seconds for which the sender, as a leader, asks the lease layer of its peers to promise."""
     entry: EncodedEntry | None = None
-    """The sender's entry, if its spec has a register. Releases before 0.8.0 neither send nor read it."""
+    """The sender's entry, if its spec has a register."""
 
 
 class Peer(msgspec.Struct, frozen=True):

@@ -12,9 +12,6 @@ as a vote, only matters to the node that received it. That node knows the voter,
 reached since. In a new cluster nobody knows anybody, so it starts at once, even if some nodes are down. A wiped node is
 indistinguishable from a new one while all nodes that ever heard of it are down. It is detected as soon as one of them
 returns. `runtime.cluster.admission` adds further conditions.
-
-Early 0.1.0 nodes (those without `spec_identity` in their status) neither announce nor record births. They reject no
-peer, and no peer rejects them.
 """
 
 from __future__ import annotations

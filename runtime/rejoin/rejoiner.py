@@ -25,7 +25,6 @@ from oneleader.runtime.rejoin.rollback_detection import Ages
 from oneleader.runtime.replica import Replica
 from oneleader.runtime.storage import StorageError
 from oneleader.runtime.transport.handshake import Refusal
-from oneleader.runtime.transport.stats import Reason
 
 log = logging.getLogger("oneleader")
 
@@ -300,9 +299,6 @@ class Rejoiner:
             reason = self._explain_missing_entry()
         elif progress.round == 1:
             reason = f"{self._settings.me} is rejoining, and needs an answer from every member. {details}"
-            refusals = filter(None, map(self._transport.get_refusal, missing))
-            if self.restoration.confirmed and any(refusal.reason is Reason.STATE for refusal in refusals):
-                reason += ". Upgrade any member that runs a release before 0.6.0"
         elif self._is_giving_notice:
             return RejoinStatus(
                 2, (), f"{self._settings.me} is rejoining, and is about to take its peers' newest entry"
@@ -335,7 +331,7 @@ class Rejoiner:
         values = " ".join(f"{name}=VALUE" for name in restoration.codec.variables)
         return (
             f"{me} is rejoining, but got no entry from {', '.join(map(str, sorted(restoration.entryless)))}, whose "
-            "release is older than 0.8.0 or whose spec has other fields. Upgrade them, or find the newest entry in "
+            "spec has other fields. Upgrade them to this spec, or find the newest entry in "
             f"the /status of all other members, and run `confirm-restored CONFIG {values}`"
         )
 

@@ -31,7 +31,7 @@ class Restoration:
         self.refusal: str | None = None
         """Why the last confirmation was refused after the peers had answered."""
         self.entryless: set[Name] = set()
-        """The peers whose latest answers had no entry, as those of releases before 0.8.0."""
+        """The peers whose latest answers had no entry, because their spec has other fields."""
         self._is_complete = True
 
     def parse(self, members: Iterable[Name], values: Mapping[str, object], *, from_peers: bool) -> dict[str, Any]:

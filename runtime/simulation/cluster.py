@@ -340,8 +340,6 @@ class Cluster:
         tokens = {member.name: member.replica.leading() for member in awake if member.replica is not None}
         return {name: token for name, token in tokens.items() if token is not None}
 
-    knowing = confirmed_leaders  # the name in version 0.1.0
-
     def run(self, seconds: float, enough: Callable[[], bool] = lambda: False) -> bool:
         """Advance time by `seconds`, stopping early once `enough()` is true. Return whether it became true."""
         return self.loop.run(self.loop.time() + seconds, enough)
@@ -442,8 +440,3 @@ def cluster_of(
     if started:
         cluster.start_all()
     return cluster
-
-
-# These names are from version 0.1.0.
-TwoLeaders = TwoLeadersError
-DidTheImpossible = ImpossibleStepError

@@ -216,7 +216,7 @@ class Guard:
         self.registry.handle_note(sender, text)
         self.admission.handle_note(sender, text)
         if self.removals is not None:
-            self.removals.handle_note(sender, text)
+            self.removals.handle_note(text)
 
     # Handshakes
 

@@ -71,9 +71,6 @@ class Connection(asyncio.BufferedProtocol):
         """Create a connection. `begin` starts the handshake, given the result of `SSLSocket.getpeercert`."""
         self.peer: Name | None = None
         self.dialled = False
-        self.reads_notes = False
-        self.has_layers = False
-        """Whether the peer's release has the lease layer and rejoining."""
         self.met: int | None = None
         """The birth by which the peer knows this node's state."""
         self.beside = False
@@ -89,8 +86,8 @@ class Connection(asyncio.BufferedProtocol):
         """The peers that the other side listed in its last ping."""
         self.is_superseded = False
         """Whether the other side hung up because another process has this node's name."""
-        self._quiet_checks: int | None = None
-        """The checks since the last sign of life, or None if the other side may never give one."""
+        self._quiet_checks = 0
+        """The checks since the last sign of life."""
         self._owner = owner
         self._limits = limits
         self._start_handshake = begin
@@ -122,22 +119,11 @@ class Connection(asyncio.BufferedProtocol):
 
     def check(self, ping: bytes) -> None:
         """Count one check of an established connection, and ask for a sign of life if this node dialled."""
-        if self._quiet_checks is not None:
-            self._quiet_checks += 1
-            if self._quiet_checks >= link_checks.SILENT_CHECKS:
-                self.unusable.set()
-        if self.dialled and self.writable and self.has_layers:
-            self.write(ping if self.incarnation.run else link_checks.OLD_PING)
-
-    def expect_life(self) -> None:
-        """Count silence from now on, even if the other side has not given a first sign of life."""
-        if self._quiet_checks is None:
-            self._quiet_checks = 0
-
-    def record_life(self) -> None:
-        """Record that the connection works from end to end."""
-        self._quiet_checks = 0
-        self.unusable.clear()
+        self._quiet_checks += 1
+        if self._quiet_checks >= link_checks.SILENT_CHECKS:
+            self.unusable.set()
+        if self.dialled and self.writable:
+            self.write(ping)
 
     def close(self) -> None:
         """Flush pending data and close. The connection is not reported as broken."""
@@ -203,8 +189,8 @@ class Connection(asyncio.BufferedProtocol):
             else:
                 self._handle_frame(body)
         if not self._is_closing():
-            if self.incarnation.run:
-                self.record_life()
+            self._quiet_checks = 0
+            self.unusable.clear()
             if self._frames.invalid_length is not None:
                 self._abort_on_bad_frame(DropReason.OVERSIZE if self._frames.invalid_length else DropReason.MALFORMED)
             else:
@@ -271,8 +257,7 @@ class Connection(asyncio.BufferedProtocol):
                 self.close()
             case Name():
                 self.peer = turn.then
-                self.reads_notes = turn.reads_notes
-                self.has_layers, self.met = turn.layers, turn.met
+                self.met = turn.met
                 self.beside, self.incarnation = turn.beside, turn.incarnation
                 self._handshake = None
                 self._frames.limit = self._limits.frame_bytes

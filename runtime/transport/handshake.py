@@ -5,8 +5,7 @@ send `refuse` with a reason, and close. Each message is one MessagePack array in
 `hello` and the first four of `refuse` are the same in every wire version, so that two versions can tell each other that
 they differ.
 
-Two nodes run the same spec if they share one of its identifiers (`Process.spec`). The earliest nodes know only the hash
-of their spec's source text, send only that, and reject any other. They are sent their own hash, if it is known.
+Two nodes run the same spec if they share one of its identifiers (`Process.spec`).
 
 A node whose spec may run alongside a predecessor (`ProtocolIdentity`) is at first rejected by the predecessor's nodes,
 which do not know the new spec. It then presents itself as running the predecessor, which was verified to be safe, and
@@ -14,7 +13,9 @@ gives its real spec in `runs`. A node therefore also accepts a peer that declare
 spec. The cluster's identity includes the spec's `given` constants, so it changes with the spec that a node presents.
 
 Nodes with fixed members must list the same ones. Host names are part of the cluster's identity, and other names follow
-from the number of members. Releases before 0.4.0 do not send that number, and are accepted without it.
+from the number of members.
+
+Entries are identified by their positions, so a new one goes at the end, and none can be removed.
 
 This module contains only values and pure functions, and no input makes them raise.
 """
@@ -30,8 +31,12 @@ import msgspec
 from oneleader.runtime.process import Name
 from oneleader.runtime.storage import CONFIGURED_WITH, FOUNDED_BY
 from oneleader.runtime.transport.stats import Reason
+from oneleader.runtime.version import RUNTIME_VERSION
 
 WIRE_VERSION = 1
+RELEASE = tuple(map(int, RUNTIME_VERSION.split(".")))
+OLDEST_PEER_RELEASE = (0, 9, 0)
+"""The previous release. A cluster can mix only that and this one."""
 HANDSHAKE_BYTES = 4096
 """The maximum length of a frame before the other side has been identified."""
 _MAX_QUOTED_CHARACTERS = 100
@@ -51,22 +56,24 @@ class _Hello(msgspec.Struct, frozen=True, array_like=True, tag="hello"):
     me: tuple[str, Natural]
     you: tuple[str, Natural]
     spec: tuple[str, ...] = ()
-    """All identifiers of the spec. The earliest nodes neither send nor read this."""
-    notes: bool = False
-    """Whether the sender reads and sends notes. The earliest nodes do not."""
+    """All identifiers of the spec."""
+    notes: bool = True
+    """Always true. A peer of the previous release sends no notes otherwise."""
     birth: int | None = None
-    """The birth of the sender's state (see `runtime.rejoin.peer_registry`). The earliest nodes do not send it."""
+    """The birth of the sender's state (see `runtime.rejoin.peer_registry`)."""
     met: int | None = None
     """The birth by which the sender knows the receiver's state."""
     runs: tuple[str, ...] = ()
-    """The identifiers of the sender's real spec, if it presents itself as the receiver's. Older nodes ignore this."""
-    layers: bool = False
-    """Whether the sender's release has the lease layer and rejoining."""
+    """The identifiers of the sender's real spec, if it presents itself as the receiver's."""
+    layers: bool = True
+    """Always true. A peer of the previous release expects no lease grants otherwise."""
     sizes: Sizes = ()
     is_restored: bool = False
-    """Whether the sender may connect with an unknown birth, because its data is confirmed. Older nodes ignore this."""
+    """Whether the sender may connect with an unknown birth, because its data is confirmed."""
     run: int = 0
-    """See `Incarnation`."""
+    """See `Incarnation`. A sender without one is too old."""
+    release: tuple[Natural, ...] = ()
+    """The sender's release. The previous one does not send it."""
 
 
 class _AnyHello(msgspec.Struct, frozen=True, array_like=True, tag="hello"):
@@ -89,19 +96,21 @@ class Rival(msgspec.Struct, frozen=True, array_like=True):
 
 
 class _Refuse(msgspec.Struct, frozen=True, array_like=True, tag="refuse"):
+    """The entries of a refusal that every wire version understands."""
+
     version: int
     reason: str
     detail: str
 
 
 class _RefuseRival(_Refuse, frozen=True, array_like=True, tag="refuse"):
-    """A refusal that describes its sender. Releases before 0.4.0 neither send nor read `rival`."""
+    """A refusal that describes its sender."""
 
     rival: Rival | None = None
 
 
 class _RefuseRemoved(_RefuseRival, frozen=True, array_like=True, tag="refuse"):
-    """A refusal that says whether its receiver was removed. Releases before 0.5.0 ignore these entries."""
+    """A refusal that says whether its receiver was removed."""
 
     is_removed: bool = False
     generation: int = 0
@@ -128,7 +137,7 @@ class Incarnation:
     """What tells two processes with one name apart."""
 
     run: int = 0
-    """A random ID of the running node. It is 0 for releases before 0.6.0, which neither send nor answer pings."""
+    """A random ID of the running node. It is never 0 after a handshake."""
     birth: int | None = None
 
 
@@ -148,7 +157,7 @@ class Terms:
     beside: ProtocolIdentity | None = None
     """A predecessor spec whose nodes this node also accepts."""
     accepts_rejoining: bool = False
-    """Whether a peer with an unknown birth may connect, if its release can rejoin."""
+    """Whether a peer with an unknown birth may connect, in order to rejoin."""
     sizes: Sizes = ()
     is_empty: bool = False
     """Whether this node has not stored any promise yet."""
@@ -156,17 +165,17 @@ class Terms:
     """Whether this node's data is confirmed, in a spec that requires that for rejoining."""
     removed: Mapping[Name, int] = field(default_factory=dict)
     """The nodes that were removed from the cluster, with their generations (see `cluster.removals`)."""
-    run: int = 0
+    run: int = 1
+    """See `Incarnation`."""
 
     @property
     def own(self) -> ProtocolIdentity:
         return ProtocolIdentity(self.protocol, self.spec)
 
     @property
-    def ways(self) -> tuple[tuple[ProtocolIdentity, str], ...]:
-        """The identities to try in turn when greeting a peer, each with a hash that the earliest nodes may know."""
-        called = (self.own,) if self.beside is None else (self.own, self.beside)
-        return tuple((identity, text) for identity in called for text in texts_of(identity.spec))
+    def ways(self) -> tuple[ProtocolIdentity, ...]:
+        """The identities to try in turn when greeting a peer."""
+        return (self.own,) if self.beside is None else (self.own, self.beside)
 
 
 @dataclass(frozen=True)
@@ -205,8 +214,6 @@ class Handshake:
     """How many of `Terms.ways` the dialled peer has already rejected."""
     met: int | None = None
     """The birth by which the other side knows this node's state, if it has sent one."""
-    layers: bool = False
-    """Whether the other side has said that it has the lease layer and rejoining."""
     incarnation: Incarnation = Incarnation()
 
 
@@ -216,12 +223,8 @@ class Turn:
 
     say: bytes | None
     then: Handshake | Name | Refusal
-    reads_notes: bool = False
-    """Whether the dialled peer reads notes."""
     beside: bool = False
     """Whether the dialled peer runs the predecessor spec in `Terms.beside`."""
-    layers: bool = False
-    """Whether the identified peer has the lease layer and rejoining."""
     met: int | None = None
     """The birth by which the identified peer knows this node's state."""
     incarnation: Incarnation = Incarnation()
@@ -232,12 +235,7 @@ def opening(handshake: Handshake) -> bytes | None:
     if handshake.dialled is None:
         return None
     ways = handshake.terms.ways
-    return _encode_hello(handshake.terms, handshake.dialled, *ways[handshake.tried % len(ways)])
-
-
-def texts_of(spec: tuple[str, ...]) -> tuple[str, ...]:
-    """Return the source hashes by which the earliest nodes may know a spec: all identifiers but its identity."""
-    return spec[1:] or spec
+    return _encode_hello(handshake.terms, handshake.dialled, ways[handshake.tried % len(ways)])
 
 
 def advance_handshake(handshake: Handshake, body: bytes) -> Turn:
@@ -255,9 +253,7 @@ def advance_handshake(handshake: Handshake, body: bytes) -> Turn:
                 return _refuse(Reason.MALFORMED, "invalid hello")
             return _handle_hello(handshake, hello)
         case _Ready() if handshake.claimed is not None:
-            return Turn(
-                None, handshake.claimed, layers=handshake.layers, met=handshake.met, incarnation=handshake.incarnation
-            )
+            return Turn(None, handshake.claimed, met=handshake.met, incarnation=handshake.incarnation)
         case _:
             return _refuse(Reason.MALFORMED, "invalid handshake")
 
@@ -269,25 +265,23 @@ def _try_decode(decoder: msgspec.msgpack.Decoder[Told], body: bytes) -> Told | N
         return None
 
 
-def _encode_hello(terms: Terms, to: Name, called: ProtocolIdentity, source_hash: str) -> bytes:
-    """Encode a `hello`. `source_hash` identifies the spec to a peer that knows no other identifiers."""
+def _encode_hello(terms: Terms, to: Name, called: ProtocolIdentity) -> bytes:
     me, you = _pair(terms.me), _pair(to)
     hello = _Hello(
         WIRE_VERSION,
         called.cluster or terms.cluster,
         called.protocol,
-        source_hash,
+        called.spec[-1],
         me,
         you,
         called.spec,
-        notes=True,
         birth=terms.birth,
         met=terms.known.get(to),
         runs=() if called == terms.own else terms.spec,
-        layers=True,
         sizes=terms.sizes,
         is_restored=terms.is_restored,
         run=terms.run,
+        release=RELEASE,
     )
     return _encode(hello)
 
@@ -303,6 +297,9 @@ def _handle_hello(handshake: Handshake, hello: _Hello) -> Turn:
     claimed = next((peer for peer in terms.peers if peer == sender), None)  # The peer may have a host name.
     # Both sides log the detail of a refusal, so it names the nodes instead of saying "this node".
     other = str(claimed or handshake.dialled or "the connecting node")
+    if not hello.run or (hello.release or OLDEST_PEER_RELEASE) < OLDEST_PEER_RELEASE:
+        oldest = ".".join(map(str, OLDEST_PEER_RELEASE))
+        return _refuse(Reason.VERSION, f"{other} runs a release that is too old: upgrade it to {oldest} first", claimed)
     beside = terms.beside is not None and _runs_spec(hello, terms.beside)
     cluster = terms.cluster
     # A peer that really runs this node's spec must agree on all of its constants, however it presents itself.
@@ -336,22 +333,18 @@ def _handle_hello(handshake: Handshake, hello: _Hello) -> Turn:
     if hello.sizes and terms.sizes and hello.sizes != terms.sizes:
         detail = f"{claimed} lists {_format_sizes(hello.sizes)}, but {terms.me} lists {_format_sizes(terms.sizes)}"
         return _refuse_rival(terms, hello, Reason.MEMBERS, detail, claimed)
-    may_rejoin = (terms.accepts_rejoining and hello.layers) or hello.is_restored
+    may_rejoin = terms.accepts_rejoining or hello.is_restored
     if hello.birth is not None and terms.known.get(claimed, hello.birth) != hello.birth and not may_rejoin:
         return _refuse(Reason.STATE, f"{terms.me} knows {claimed} by a different state file", claimed)
     incarnation = Incarnation(hello.run, hello.birth)
     if handshake.dialled is None:
         # A node that sends `runs` also reads it. Any other node must be greeted with the spec that it knows.
         called = terms.beside if beside and not hello.runs and terms.beside is not None else terms.own
-        hashes = texts_of(called.spec)
-        source_hash = hello.spec_sha256 if hello.spec_sha256 in hashes else hashes[0]
-        reply = _encode_hello(terms, claimed, called, source_hash)
-        return Turn(
-            reply, replace(handshake, claimed=claimed, met=hello.met, layers=hello.layers, incarnation=incarnation)
-        )
+        reply = _encode_hello(terms, claimed, called)
+        return Turn(reply, replace(handshake, claimed=claimed, met=hello.met, incarnation=incarnation))
     if claimed != handshake.dialled:
         return _refuse(Reason.ADDRESSEE, f"expected {handshake.dialled}, but reached {claimed}", claimed)
-    return Turn(_encode(_Ready()), claimed, hello.notes, beside, hello.layers, hello.met, incarnation)
+    return Turn(_encode(_Ready()), claimed, beside, hello.met, incarnation)
 
 
 def _describe_stranger(sender: Name, me: Name) -> str:
@@ -386,15 +379,14 @@ def _runs_spec(hello: _Hello, called: ProtocolIdentity) -> bool:
 
 def _claims_spec(hello: _Hello, called: ProtocolIdentity) -> bool:
     """Return whether `hello` presents itself as `called`, even if the sender is only compatible with that spec."""
-    names = hello.spec or (hello.spec_sha256,)
-    return hello.protocol == called.protocol and not set(names).isdisjoint(called.spec)
+    return hello.protocol == called.protocol and not set(hello.spec).isdisjoint(called.spec)
 
 
 def _refuse_other_spec(terms: Terms, hello: _Hello, other: str, claimed: Name | None) -> Turn:
     if hello.protocol != terms.protocol:
         detail = f"{other} runs protocol {_quote(hello.protocol)}, but {terms.me} runs {_quote(terms.protocol)}"
         return _refuse(Reason.PROTOCOL, detail, claimed)
-    theirs, ours = (hello.spec[0], terms.spec[0]) if hello.spec else (hello.spec_sha256, texts_of(terms.spec)[0])
+    theirs, ours = next(iter(hello.spec), ""), terms.spec[0]
     return _refuse(Reason.SPEC, f"{other} runs spec {_quote(theirs)}, but {terms.me} runs {_quote(ours)}", claimed)
 
 

@@ -16,7 +16,6 @@ from oneleader.runtime.transport.stats import DropReason, Stats
 class Outlet(Protocol):
     """The part of a connection that a link uses."""
 
-    reads_notes: bool
     beside: bool
     """Whether the peer runs the predecessor spec, and so may not know every message."""
 
@@ -78,8 +77,8 @@ class Link:
             self._stats.dropped[DropReason.QUEUE_FULL] += 1
 
     def send_note(self, note: bytes) -> None:
-        """Send a note if the peer is connected and supports notes."""
-        if self.outlet is not None and self.outlet.writable and self.outlet.reads_notes:
+        """Send a note if the peer is connected."""
+        if self.outlet is not None and self.outlet.writable:
             self.outlet.write(NOTE + note)
 
     def flush(self) -> None:
@@ -92,7 +91,7 @@ class Link:
 
     def _write(self, outlet: Outlet, payload: bytes, note: bytes = b"") -> None:
         if not outlet.beside or self._understood(payload):
-            if note and outlet.reads_notes:
+            if note:
                 outlet.write(NOTE + note, payload)
             else:
                 outlet.write(payload)

@@ -2,9 +2,6 @@
 
 The side that dialled sends a ping at every check, and the other side answers on the same connection. Neither waits for
 the disk. Silence is counted in checks, so a node whose own event loop was blocked does not blame its peers.
-
-Releases before 0.6.0 never write to a connection that they have accepted. They are sent a bootstrap query instead,
-which they answer on their own connection. Their silence counts only after a first answer, because some never give one.
 """
 
 from __future__ import annotations
@@ -26,8 +23,6 @@ PONG: Final = b"pong"
 SUPERSEDED: Final = b"superseded"
 """The answer to a caller whose name belongs to another running process."""
 
-OLD_PING: Final = NOTE + msgspec.msgpack.encode(("bootstrap query", 0))
-_OLD_PONG: Final = msgspec.msgpack.encode("bootstrap report") + msgspec.msgpack.encode(0)
 _NAMES = msgspec.msgpack.Decoder(frozenset[Name])
 
 
@@ -39,8 +34,3 @@ def decode_ping(body: bytes) -> frozenset[Name]:
     with contextlib.suppress(msgspec.MsgspecError, ValueError):
         return _NAMES.decode(body.removeprefix(PING))
     return frozenset()
-
-
-def is_old_pong(note: bytes) -> bool:
-    """Return whether a note answers `OLD_PING`, whose nonce no real query has."""
-    return note.startswith(_OLD_PONG, 1)  # The first byte is the length of the array.

@@ -21,8 +21,6 @@ class PeerConnections:
         self.incoming: dict[Name, Connection] = {}
         self.outgoing: dict[Name, Connection] = {}
         self._linked_at: dict[Name, float] = {}
-        self._answering: set[Name] = set()
-        """The peers that have answered a check in the way of an earlier release."""
 
     def add(self, peer: Name, connection: Connection) -> bool:
         """Use `connection` from now on, and return whether it has replaced another one."""
@@ -30,9 +28,6 @@ class PeerConnections:
         previous, table[peer] = table.get(peer), connection
         if previous is not None:
             previous.abort()
-            # An earlier release does not check its own connection, which may be the one that is silent.
-            if previous.unusable.is_set() and peer in self.incoming and not previous.incarnation.run:
-                self.incoming[peer].abort()
         if self._is_linked(peer):
             self._linked_at[peer] = self._clock()
         if connection.dialled:
@@ -43,21 +38,6 @@ class PeerConnections:
         for table in (self.incoming, self.outgoing):
             if table.get(peer) is connection:
                 del table[peer]
-
-    def record_old_pong(self, peer: Name) -> None:
-        self._answering.add(peer)
-        if peer in self.outgoing:
-            self.outgoing[peer].record_life()
-
-    def record_call(self, peer: Name, caller: Connection) -> None:
-        """Stop trusting a connection to `peer` that has had no answer yet, because its process may be gone.
-
-        An earlier release cannot answer while its own connection is silent, but a new call ends that condition.
-        """
-        if (outgoing := self.outgoing.get(peer)) is None:
-            return
-        if peer in self._answering or (caller.incarnation != outgoing.incarnation and not self.hears(peer)):
-            outgoing.expect_life()
 
     def check(self) -> list[Name]:
         """Check every connection, and return the peers to which the connection has just become silent."""
@@ -83,21 +63,16 @@ class PeerConnections:
         return self._clock() - self._linked_at.get(peer, -math.inf) < NEWS_SECONDS
 
     def is_running(self, peer: Name, witness: Name) -> bool:
-        """Return whether `witness` is linked with `peer` or, if it is too old to say, whether this node reaches it."""
+        """Return whether `witness` is linked with `peer` or, before its first ping, whether this node reaches it."""
         connection = self.incoming.get(witness)
         return self.reaches(peer) if connection is None or connection.linked is None else peer in connection.linked
 
-    def is_superseded(self, peer: Name, caller: Connection, known_birth: int | None) -> bool:
+    def is_superseded(self, peer: Name, caller: Connection) -> bool:
         """Return whether a process with another state than the caller's is answering at the address of `peer`."""
         if not self.reaches(peer):
             return False
         listed, calling = self.outgoing[peer].incarnation, caller.incarnation
-        if calling.birth in (None, listed.birth):
-            return False
-        if listed.run or calling.run:
-            return listed.run != calling.run
-        # A process changes its birth when it rejoins, and an earlier release has no other ID.
-        return self.hears(peer) and known_birth not in (None, calling.birth)
+        return calling.birth not in (None, listed.birth) and calling.run != listed.run
 
     def _is_linked(self, peer: Name) -> bool:
         return self.reaches(peer) and self.hears(peer)

@@ -186,7 +186,3 @@ def _require_readable(file: Path) -> None:
 def _no_passphrase() -> str:
     """Return an empty passphrase. Otherwise OpenSSL would prompt for one and block the node."""
     return ""
-
-
-# This name is from version 0.1.0.
-BadTlsFiles = TlsFilesError

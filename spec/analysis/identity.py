@@ -80,7 +80,7 @@ RELEASED: Final[Mapping[str, tuple[str, ...]]] = {
         "4d0ca15b70caa5b8bb211fc35a83201afa57d3195c36d08425a8021ced329482",
     ),
 }
-"""The text hashes of released built-in specs, by identity. Older nodes and files identify a spec by these."""
+"""The text hashes of released built-in specs, by identity. Old state files and traces identify a spec by these."""
 
 COMPATIBLE: Final[Mapping[str, str]] = {
     # members
@@ -134,7 +134,7 @@ def identity(protocol: Protocol) -> str:
 def spec_names(protocol: Protocol) -> tuple[str, ...]:
     """Return all identifiers of a protocol: its identity, the hashes of equivalent released texts, and its text hash.
 
-    Older nodes that do not support identities usually run a released text, and go by the first hash. A spec in
+    An old state file or trace identifies its spec by the hash of a text, which is usually a released one. A spec in
     `COMPATIBLE` keeps its released identity, so that a node can also be rolled back with its state file.
     """
     own = identity(protocol)

@@ -23,39 +23,6 @@ from tests.support.commands import run_cli
 
 pytestmark = pytest.mark.slow
 
-RELEASED = {
-    "bmc": "--within --depth --property -p --induction --network --faults --time --json --format --trace --progress "
-    "--no-progress",
-    "bundle": "--out --name --version --with-deployment --quiet -q",
-    "check": "--check -c --property -p --within --network --faults --fairness --timed --engine --threads --without "
-    "--memory --time --depth --json --format --trace --progress --no-progress",
-    "compare": "--nodes --bounds --delay --round-trips --store --loss --timer --availability --trials --seed --samples "
-    "--time --prove --jobs --json --csv --plot --progress --no-progress",
-    "demo": "--nodes --seconds --plain --script",
-    "export": "--to --within --faults --timed --out --symmetry --inductive",
-    "fmt": "--check",
-    "generate": "--out --runtime-from --with-deployment --with-tests --quiet -q",
-    "graph": "--within --to --out --limit",
-    "new": "--out",
-    "prove": "--sizes --out --search --no-search --network --faults --time --json --invariant --keep-cnf --quiet -q",
-    "recheck": "--time --with-proofs --json",
-    "replay": "--format",
-    "show": "",
-    "simulate": "--within --runs --seconds --seed --faults --every --lasting --asks --delay --loss --duplication "
-    "--late --store --drift --timer --jobs --trace --json --progress --no-progress",
-    "tune": "--within --delay --round-trips --loss --duplication --store --pauses --crash-is-seen --election-timer "
-    "--heartbeat-timer --start --spread --heartbeat --false-elections --seed --jobs --json --csv --plot --progress "
-    "--no-progress",
-    "validate-trace": "--outside --json",
-}
-"""The commands of 0.1.0, with their options."""
-
-
-@pytest.mark.parametrize("command", RELEASED)
-def test_released_options_still_exist(command: str) -> None:
-    known = {name for option in app.commands[command].params for name in (*option.opts, *option.secondary_opts)}
-    assert set(RELEASED[command].split()) <= known
-
 
 @pytest.mark.parametrize("command", COMMANDS)
 def test_help_examples_parse(command: str) -> None:

@@ -7,9 +7,10 @@ import pytest
 from packaging.version import Version
 
 from oneleader import CORE_PACKAGES, __version__
+from oneleader.runtime.transport.handshake import OLDEST_PEER_RELEASE
 from oneleader.runtime.version import RUNTIME_VERSION
 from tests.paths import ROOT
-from tests.released.places import RELEASES, locate_programs
+from tests.released.places import locate_wheel
 from tests.support.commands import cli_command
 
 
@@ -27,7 +28,6 @@ def test_runtime_version_equals_project_version() -> None:
     assert __version__ == RUNTIME_VERSION
 
 
-def test_version_is_above_every_released_wheel() -> None:
-    wheels = [path for release in RELEASES for path in locate_programs(release).glob("*+*.whl")]
-    released = [Version(path.name.split("-")[1]).public for path in wheels]
-    assert Version(__version__) > max(map(Version, released))
+def test_oldest_peer_is_the_previous_release() -> None:
+    previous = Version(locate_wheel("production").name.split("-")[1])
+    assert Version(__version__).release > previous.release == OLDEST_PEER_RELEASE

@@ -104,7 +104,7 @@ LAYOUTS = {
         'oneleader_cluster="{name}"',
     ),
     "namespaces": ("namespace", 'namespace="{name}",instance="{number}"', 'oneleader_cluster="same"'),
-    "earlier release": ("namespace", 'namespace="{name}",cluster="zone{number}",instance="{number}"', None),
+    "no reported names": ("namespace", 'namespace="{name}",cluster="zone{number}",instance="{number}"', None),
     "labelled targets": (
         "oneleader_cluster",
         'oneleader_cluster="{name}",instance="{name}{number}"',
@@ -156,13 +156,6 @@ def test_alerts_tell_two_clusters_of_one_job_apart(layout: str, tmp_path: Path) 
 
 
 @pytest.mark.external("promtool")
-@pytest.mark.parametrize("reported", [("_x20", "1x20"), ("1x20", "_x20")], ids=["old leader", "old follower"])
-def test_rolling_upgrade_raises_no_alert(reported, tmp_path: Path) -> None:
-    changes = {'oneleader_cluster_info oneleader_cluster="{name}",': reported}
-    run_promtool([describe_test("one job", changes, ())], tmp_path)
-
-
-@pytest.mark.external("promtool")
 def test_target_that_changes_its_cluster_raises_no_alert(tmp_path: Path) -> None:
     changes = {
         'oneleader_cluster_info oneleader_cluster="former",': ("_x20", "1x5 stale"),
@@ -171,13 +164,3 @@ def test_target_that_changes_its_cluster_raises_no_alert(tmp_path: Path) -> None
         "oneleader_token": ("3x20", "900x5 0x14"),
     }
     run_promtool([describe_test("one job", changes, ())], tmp_path)
-
-
-@pytest.mark.external("promtool")
-@pytest.mark.parametrize("old", ["eu", "us"])
-def test_labelled_cluster_of_an_earlier_release_is_told_from_an_upgraded_one(old: str, tmp_path: Path) -> None:
-    tests = [describe_test("labelled targets", *incident) for incident in INCIDENTS]
-    name = re.compile(f'oneleader_cluster_info.*"{old}"')
-    for test in tests:
-        test["input_series"] = [series for series in test["input_series"] if not name.match(series["series"])]
-    run_promtool(tests, tmp_path)

@@ -9,9 +9,9 @@ import pytest
 
 from oneleader.runtime.version import RUNTIME_VERSION
 from tests.engines.hosts_support import APP, NEEDS_ENGINES
-from tests.engines.systemd_support import COMMAND, CONFIG, STATE, UNIT, format_address, quote_guide, read_property
+from tests.engines.systemd_support import COMMAND, CONFIG, STATE, format_address, quote_guide, read_property
 from tests.modelcheck.proof.trusted.runtime_models.edits_support import UP_TO_DATE, edit_text
-from tests.released.places import V0_5_0, locate_programs
+from tests.released.places import locate_wheel
 from tests.support.waiting import eventually
 
 pytestmark = [pytest.mark.slow, *NEEDS_ENGINES]
@@ -154,19 +154,14 @@ def test_correct_a_mistyped_cluster_name(cluster):
     cluster.bootstrap()
 
 
-def test_upgrade_the_runtime_and_the_unit(cluster):
+def test_upgrade_the_runtime(cluster):
     (released := cluster.shared / "released").mkdir(exist_ok=True)
-    shutil.copy(next(locate_programs(V0_5_0).glob("production_election-*.whl")), released)
+    shutil.copy(locate_wheel("production"), released)
     cluster.copy_environment("released")
-    for host in cluster.names:
-        host.write(f"{UNIT}.d/released.conf", "[Service]\nType=exec\nWatchdogSec=0\n")
-        host.run("systemctl daemon-reload")
     cluster.config["bootstrap"] = "all"
     cluster.bootstrap()
     cluster.restart_in_turn("production")
     assert {host.read_status()["runtime_version"] for host in cluster.names} == {RUNTIME_VERSION}
-    for host in cluster.visit_roles():
-        host.run(f"rm {UNIT}.d/released.conf; systemctl daemon-reload; systemctl restart {APP}")
 
 
 def test_upgrade_to_another_spec_with_the_same_wheel_version_and_roll_back(cluster):

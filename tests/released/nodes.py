@@ -12,15 +12,16 @@ from typing import Any
 
 from tests.cli.nodes.nodes_support import PATIENCE
 from tests.paths import ROOT
-from tests.released.places import AB86A01, make_environment
+from tests.released.places import AB86A01, locate_wheel, make_environment
 from tests.released.questions import told
 from tests.support.ports import free_ports
 from tests.support.waiting import eventually
 
-(WHEEL,) = AB86A01.glob("raft_election-*.whl")
-OLD = ("raft_election", str(WHEEL))
-"""The node that the release emitted, with its own runtime: a wheel can be run as it is."""
 NEW = ("oneleader.generated.raft", str(ROOT))
+
+
+def previous_package(protocol: str) -> tuple[str, str]:
+    return f"{protocol}_election", str(locate_wheel(protocol))
 
 
 class Cluster:
@@ -50,6 +51,12 @@ class Cluster:
         process = self.running.pop(name)
         process.terminate()
         return process.wait(PATIENCE)
+
+    def restart(self, name: str, package: tuple[str, str]) -> None:
+        assert self.stop(name) == 0
+        self.packages[name] = package
+        self.start(name)
+        eventually(lambda: self.status(name) or None)
 
     def status(self, name: str) -> dict[str, Any]:
         """What a node says of itself; nothing where it does not answer."""

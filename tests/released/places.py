@@ -20,18 +20,24 @@ V0_7_0 = Path(__file__).parent / "e09938cc"
 V0_8_0 = Path(__file__).parent / "3831fd6d"
 V0_9_0 = Path(__file__).parent / "0e817070"
 RELEASES = (AB86A01, DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0, V0_9_0)
+PREVIOUS = RELEASES[-1]
+"""The only release whose programs run beside today's."""
 
 
-def locate_programs(release):
-    """Return the directory with a release's wheels, and the state files and traces that their nodes wrote."""
-    archive = release / "programs.tar.xz"
+def locate_nodes(release):
+    """Return the directory with the state files and traces that a release's nodes wrote."""
+    archive = release / "nodes.tar.xz"
     return extract(archive) if archive.exists() else release
 
 
-def locate_client(release):
-    """Return the directory from which a release's `Lock` and `Once` can be imported."""
-    archive = release / "client.tar.xz"
-    return extract(archive) if archive.exists() else locate_programs(release)
+def locate_programs():
+    """Return the directory with the previous release's wheels, from which its `Lock` and `Once` can be imported too."""
+    return extract(PREVIOUS / "programs.tar.xz")
+
+
+def locate_wheel(protocol):
+    (wheel,) = locate_programs().glob(f"{protocol}_election-*.whl")
+    return wheel
 
 
 def make_environment(path):

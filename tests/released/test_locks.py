@@ -1,4 +1,7 @@
-"""Replicas are upgraded one at a time, so `Lock` and `Once` must share their stores with released clients."""
+"""Replicas are upgraded one at a time, so `Lock` and `Once` share their stores with the previous release.
+
+They also continue from the data of every release.
+"""
 
 import contextlib
 import json
@@ -16,6 +19,7 @@ from bench.support.servers import RedisServer
 from oneleader import Lock, Once, __version__
 from tests.paths import PYTHONPATH
 from tests.released.places import (
+    PREVIOUS,
     V0_2_0,
     V0_3_0,
     V0_4_0,
@@ -23,7 +27,8 @@ from tests.released.places import (
     V0_6_0,
     V0_7_0,
     V0_8_0,
-    locate_client,
+    V0_9_0,
+    locate_programs,
     make_environment,
 )
 from tests.runtime.coordination.servers import started
@@ -39,7 +44,10 @@ RELEASES = {
     "0.6.0": V0_6_0,
     "0.7.0": V0_7_0,
     "0.8.0": V0_8_0,
+    "0.9.0": V0_9_0,
 }
+VERSIONS = list(RELEASES)
+with_previous_release = pytest.mark.parametrize("released_version", VERSIONS[-1:])
 CALENDARS = ("day", "week", "month", "30_2_*_*_*")
 STORES = [
     "file",
@@ -82,13 +90,12 @@ def store(request, released_version, tmp_path):
 
 
 @pytest.fixture
-def start_client(store, released_version):
+def start_client(store):
     """Yield a function that starts a client of a version, and returns a function that sends it a command."""
 
     def start(version, name):
-        release = RELEASES[released_version]
-        environment = make_environment(PYTHONPATH if version == __version__ else str(locate_client(release)))
-        command = [sys.executable, str(release / "lock_client.py"), store.url, name]
+        environment = make_environment(PYTHONPATH if version == __version__ else str(locate_programs()))
+        command = [sys.executable, str(PREVIOUS / "lock_client.py"), store.url, name]
         process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=environment)
         processes.enter_context(process)
         processes.callback(process.kill)
@@ -112,6 +119,7 @@ def turns(request, released_version, start_client):
     return [(first, second), (second, first)] * 2
 
 
+@with_previous_release
 def test_lock_excludes_the_other_version_and_tokens_rise(turns):
     tokens = []
     for holder, rival in turns:
@@ -122,6 +130,7 @@ def test_lock_excludes_the_other_version_and_tokens_rise(turns):
     assert tokens == sorted(set(tokens))
 
 
+@with_previous_release
 def test_job_runs_in_one_version_only_and_tokens_rise(turns, store):
     guarantees = ["at-most-once", "at-least-once", *(["exactly-once"] if store.url.startswith("postgresql") else [])]
     slots = [(guarantee, *turn) for guarantee in guarantees for turn in turns[:2]]
@@ -145,7 +154,7 @@ def test_stored_data_keeps_its_tokens_and_completed_slots(store, start_client):
     assert client("claim 3 at-most-once") > store.recording["job_token"]
 
 
-@pytest.mark.parametrize("released_version", ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"])
+@pytest.mark.parametrize("released_version", VERSIONS[1:])
 def test_stored_claims_by_calendar_and_by_arguments_stay_completed(store, start_client):
     store.restore()
     client = start_client(__version__, store.recording["name"])
@@ -156,7 +165,7 @@ def test_stored_claims_by_calendar_and_by_arguments_stay_completed(store, start_
     assert client("call 8") is not None
 
 
-@pytest.mark.parametrize("released_version", ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"])
+@with_previous_release
 def test_call_by_arguments_runs_in_one_version_only(turns):
     for customer, (runner, rival) in enumerate(turns):
         assert runner(f"call {customer}") is not None
@@ -175,7 +184,7 @@ def test_stored_claim_by_arguments_survives_a_new_optional_parameter(store):
     assert [bill(customer, {"é": [1.5, None], "due": at.date()}) for customer in (7, 8)] == [None, 8]
 
 
-@pytest.mark.parametrize("released_version", ["0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"])
+@pytest.mark.parametrize("released_version", VERSIONS[2:])
 def test_stored_claims_by_key_and_with_tolerance_stay_completed(store, start_client):
     store.restore()
     client = start_client(__version__, store.recording["name"])
@@ -187,7 +196,7 @@ def test_stored_claims_by_key_and_with_tolerance_stay_completed(store, start_cli
             assert (claim is None) == is_completed
 
 
-@pytest.mark.parametrize("released_version", ["0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"])
+@with_previous_release
 def test_call_by_key_runs_in_one_version_only(turns):
     for customer, (runner, rival) in enumerate(turns):
         assert runner(f"call-by-key {customer} first") is not None

@@ -16,10 +16,9 @@ from tests.cli.nodes.nodes_support import PATIENCE
 from tests.golden import assert_golden
 from tests.paths import PYTHONPATH, ROOT
 from tests.released.nodes import cluster
-from tests.released.places import V0_3_0, locate_programs
+from tests.released.places import V0_3_0, locate_nodes
 from tests.released.today import answer
 from tests.support.commands import run_cli
-from tests.support.waiting import eventually
 
 pytestmark = pytest.mark.slow
 
@@ -47,15 +46,9 @@ def fixed(tmp_path_factory):
 
 
 @pytest.fixture
-def released():
-    (wheel,) = locate_programs(V0_3_0).glob("veteran_election-*.whl")
-    return "veteran_election", str(wheel)
-
-
-@pytest.fixture
 def folder(tmp_path):
     """Return a directory with the state files and traces of the released cluster."""
-    return shutil.copytree(locate_programs(V0_3_0) / "veteran", tmp_path / "cluster")
+    return shutil.copytree(locate_nodes(V0_3_0) / "veteran", tmp_path / "cluster")
 
 
 def run_node(package, folder, *arguments, setting=""):
@@ -69,10 +62,6 @@ def run_node(package, folder, *arguments, setting=""):
 def read_fields(path):
     with contextlib.closing(sqlite3.connect(path)) as connection:
         return dict(connection.execute("SELECT name, value FROM kept WHERE part = 'field'"))
-
-
-def test_released_package_prints_the_hash_for_the_setting(released, folder):
-    assert "spec 18b896b2a10a" in run_node(released, folder, "--version").stdout
 
 
 @pytest.mark.parametrize("number", range(3))
@@ -98,23 +87,14 @@ def test_state_is_refused_without_the_hash_of_the_same_text(fixed, folder):
     assert run_node(fixed, folder, "--check", setting=SETTING).returncode == 0
 
 
-def test_cluster_upgrades_and_rolls_back_node_by_node(released, fixed, folder):
-    with cluster(folder, [released] * 3, CONFIG) as nodes:
-        token = nodes.status(nodes.leader(above=2))["token"]
-        identities = []
-        for package, setting in ((fixed, SETTING), (fixed, ""), (released, "")):
-            for name in nodes.packages:
-                assert nodes.stop(name) == 0
-                config = folder / f"{name}.toml"
-                config.write_text(setting + config.read_text(encoding="utf-8").removeprefix(SETTING), encoding="utf-8")
-                nodes.packages[name] = package
-                nodes.start(name)
-                assert eventually(lambda name=name: nodes.status(name) or None)["rejoining"] is None
-                token = nodes.status(nodes.leader(above=token - 1))["state"]["term"]
-            identities.append(nodes.status("node1")["spec_identity"])
-        assert [nodes.stop(name) for name in tuple(nodes.running)] == [0, 0, 0]
-        assert "handshake_refused" not in nodes.logs()
-    assert identities[0] == identities[1] != identities[2]
+def test_cluster_needs_the_setting_only_once(fixed, folder):
+    (config := folder / "cluster.toml").write_text(SETTING + CONFIG.read_text(encoding="utf-8"), encoding="utf-8")
+    token = 2
+    for path in (config, CONFIG):
+        with cluster(folder, [fixed] * 3, path) as nodes:
+            token = nodes.status(nodes.leader(above=token))["state"]["term"]
+            assert [nodes.status(name)["rejoining"] for name in nodes.running] == [None] * 3
+            assert [nodes.stop(name) for name in tuple(nodes.running)] == [0, 0, 0]
 
 
 def test_upgrade_to_another_spec_migrates_the_state(folder, tmp_path):

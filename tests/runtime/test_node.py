@@ -326,13 +326,13 @@ def test_callbacks_run_once_despite_failing_or_reentrant_callback(tmp_path: Path
             def resigns(token: int | None) -> None:
                 if token is not None:
                     leads[0] = None
-                    node.look()
+                    node.check_leadership()
 
             node.on_change(fails)
             node.on_change(resigns)
             node.on_change(told.append)
             with pytest.raises(ZeroDivisionError):
-                node.look()
+                node.check_leadership()
             node._notifier.callbacks.clear()
             del node.token
 

@@ -148,7 +148,7 @@ BEGIN
     election := oneleader.election_of(coalesce(NEW.name, OLD.name));
     highest := to_regclass(oneleader.sequence_of(election));
     IF pg_trigger_depth() > 1 THEN
-        -- Written by a fence. That of version 0.1.0, which can still be running during an upgrade, has no sequence.
+        -- Written by a fence. An old one, which can still be running during an upgrade, uses no sequence.
         IF NEW.token > coalesce(pg_sequence_last_value(highest), -1) THEN
             PERFORM setval(highest, NEW.token);
         END IF;

@@ -62,8 +62,8 @@ FAULTS: dict[str, tuple[Fault, ...]] = {
     "busy": (),  # It lasts for the whole run.
 }
 """The faults by their names on the command line."""
-NOT_BY_DEFAULT = {"lie", "slow", "sync", "busy"}
-"""No spec survives `lie`. The others are left out so that a seed gives the same run as in earlier releases."""
+NOT_BY_DEFAULT = {"lie"}
+"""No spec survives this fault."""
 OPERATIONS = {"delete", "late", "list", "return", "move"}
 RESTARTING = {"kill", "power", "full", "sync", "lie", "timers"}
 

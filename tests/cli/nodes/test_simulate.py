@@ -57,7 +57,7 @@ def test_simulate_passes_correct_spec() -> None:
     assert (done.returncode, done.stderr) == (0, "")
     lines = done.stdout.splitlines()
     assert re.fullmatch(r"raft: 8 runs of 5 nodes, 32\.0 simulated seconds in .*, first seed 1\)", lines[0])
-    assert "faults (kill, power, full, pause, cut, partition, refuse, timers)" in lines[1]
+    assert "faults (kill, power, full, slow, sync, pause, cut, partition, refuse, timers)" in lines[1]
     assert re.fullmatch(r"  all [0-9,]+ steps conform to the spec, and no checked property was violated", lines[2])
     assert "only samples runs" in lines[-1]
 

@@ -61,7 +61,7 @@ def test_invalid_calls_list_the_inputs_and_change_nothing(election):
     for call in calls:
         with pytest.raises(ValueError, match=r"flushed\(p: nat\)"):
             election.inputs(*call)
-    with pytest.raises(KeyError, match=r"flushed\(p: nat\)"):
+    with pytest.raises(ValueError, match=r"flushed\(p: nat\)"):
         election.call(lambda node: node.ask("flush"))
     assert election.snapshot().outputs == before
 

@@ -3,8 +3,6 @@
 import asyncio
 import contextlib
 import socket
-import sys
-from importlib import import_module
 
 import pytest
 
@@ -12,32 +10,10 @@ from oneleader import AsyncElection
 from oneleader.runtime.main import main
 from oneleader.runtime.transport.addresses import parse_address
 from oneleader.runtime.transport.peer_connections import NEWS_SECONDS
-from tests.released.places import V0_4_0, V0_5_0, locate_programs
 from tests.runtime.cluster.runbook_support import HOST_NAMES, NUMBERED, wait_for
-from tests.support.idle_clock import run_at_once
 from tests.support.proxy import Proxy
 
 pytestmark = pytest.mark.slow
-
-
-@pytest.fixture(params=[None, V0_4_0, V0_5_0], ids=["today", "0.4.0", "0.5.0"])
-def start_release(request, monkeypatch):
-    """Yield a function that starts one node with today's runtime, or with that of a release."""
-    package, election_class = "production_election", AsyncElection
-    if request.param is not None:
-        monkeypatch.syspath_prepend(next(locate_programs(request.param).glob(f"{package}-*.whl")))
-        election_class = import_module(package).AsyncElection
-        monkeypatch.setattr(f"{package}.runtime.lifecycle.wiring.get_suspended_seconds", lambda: 0.0)
-        monkeypatch.setattr(f"{package}.runtime.lifecycle.node_disk._start_disk_thread", run_at_once)
-
-    async def start(hosts, name):
-        hosts.election_class, hosts.processes = election_class, election_class.processes
-        await hosts.start(name)
-        hosts.election_class, hosts.processes = AsyncElection, AsyncElection.processes
-
-    yield start
-    for name in [name for name in sys.modules if name.partition(".")[0] == package]:
-        del sys.modules[name]
 
 
 def list_unready(hosts):
@@ -45,7 +21,7 @@ def list_unready(hosts):
 
 
 @contextlib.asynccontextmanager
-async def start_behind_proxies(hosts, start_release):
+async def start_behind_proxies(hosts):
     async with contextlib.AsyncExitStack() as stack:
         places = {name: hosts.create_address() for name in NUMBERED[:3]}
         proxies = {name: await stack.enter_async_context(Proxy(parse_address(at))) for name, at in places.items()}
@@ -53,16 +29,14 @@ async def start_behind_proxies(hosts, start_release):
         hosts.config["members"] = {name: str(proxy.address) for name, proxy in proxies.items()}
         for name, place in places.items():
             hosts.configure(name, listen=place)
-        await hosts.start("node1", "node2")
-        await start_release(hosts, "node3")
+        await hosts.start("node1", "node2", "node3")
         await hosts.settle()
-        await asyncio.sleep(1)  # An earlier release has to answer a first check.
         yield proxies
 
 
-def test_cluster_recovers_when_all_connections_go_silent(follow, start_release):
+def test_cluster_recovers_when_all_connections_go_silent(follow):
     async def procedure(hosts):
-        async with start_behind_proxies(hosts, start_release) as proxies:
+        async with start_behind_proxies(hosts) as proxies:
             token, silent_at = hosts.list_tokens()[-1], asyncio.get_running_loop().time()
             for proxy in proxies.values():
                 proxy.silence()
@@ -73,17 +47,16 @@ def test_cluster_recovers_when_all_connections_go_silent(follow, start_release):
     follow(procedure)
 
 
-@pytest.mark.parametrize("successor", ["restarted", "upgraded", "replaced"])
-def test_node_returns_while_a_proxy_holds_an_unanswered_connection_to_it(follow, start_release, successor):
+@pytest.mark.parametrize("successor", ["restarted", "replaced"])
+def test_node_returns_while_a_proxy_holds_an_unanswered_connection_to_it(follow, successor):
     async def procedure(hosts):
-        async with start_behind_proxies(hosts, start_release) as proxies:
+        async with start_behind_proxies(hosts) as proxies:
             for proxy in proxies.values():
                 proxy.silence()
-            # An earlier release answers the checks of the new connections on its own ones, which stay silent.
             await wait_for(lambda: all(hosts.nodes[name].transport.stats.reconnects == 2 for name in NUMBERED[:2]))
             proxies["node3"].silence()
             await (hosts.wipe if successor == "replaced" else hosts.stop)("node3")
-            await (start_release(hosts, "node3") if successor == "restarted" else hosts.start("node3"))
+            await hosts.start("node3")
             await wait_for(lambda: not list_unready(hosts))
             await hosts.settle()
 

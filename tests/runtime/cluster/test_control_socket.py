@@ -6,7 +6,6 @@ import errno
 import json
 import os
 import shutil
-import socket
 from types import SimpleNamespace
 
 import pytest
@@ -15,7 +14,7 @@ from oneleader import Election
 from oneleader.generated.production.node import PROCESS
 from oneleader.runtime.node import open_node
 from oneleader.runtime.services import control, control_socket, volume_socket
-from oneleader.runtime.services.control_socket import locate_control_file, socket_of
+from oneleader.runtime.services.control_socket import locate_control_file
 from oneleader.runtime.services.members import MembersRequest, ask
 from tests.support.ports import free_ports
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
@@ -85,14 +84,6 @@ def test_node_that_needs_its_socket_does_not_lead_without_the_control_file(tmp_p
 
     monkeypatch.setattr(control, "PUBLISH_INTERVAL_SECONDS", 0.01)
     asyncio.run(run())
-
-
-def test_socket_of_a_killed_earlier_release_is_deleted(tmp_path_factory):
-    state = tmp_path_factory.mktemp("old") / "state"
-    with socket.socket(socket.AF_UNIX) as old:
-        old.bind(str(socket_of(state)))
-    with create_election(state):
-        assert all(path.is_file() for path in state.parent.iterdir())
 
 
 def test_client_needs_the_secret(tmp_path, monkeypatch, answers):

@@ -3,10 +3,8 @@
 import asyncio
 from dataclasses import replace
 
-import msgspec
 import pytest
 
-from oneleader.runtime.transport import handshake
 from oneleader.runtime.transport.stats import Reason
 from tests.runtime.cluster.admission_support import (
     list_first,
@@ -22,27 +20,8 @@ from tests.support.waiting import eventually_async
 pytestmark = pytest.mark.slow
 
 
-@pytest.fixture
-def old_handshake(monkeypatch):
-    """Leave out what releases before 0.4.0 do not send."""
-    encode = handshake._encode
-
-    def encode_as_before(message):
-        fields = {"sizes": (), "rival": None}
-        omitted = {name: value for name, value in fields.items() if hasattr(message, name)}
-        return encode(msgspec.structs.replace(message, **omitted))
-
-    monkeypatch.setattr(handshake, "_encode", encode_as_before)
-
-
-@pytest.mark.parametrize("is_old", [False, True])
 @pytest.mark.parametrize("has_host_names", [False, True])
-def test_new_members_stay_out_even_after_the_member_that_refused_them_is_down(
-    has_host_names, is_old, tmp_path, request
-):
-    if is_old:
-        request.getfixturevalue("old_handshake")
-
+def test_new_members_stay_out_even_after_the_member_that_refused_them_is_down(has_host_names, tmp_path):
     async def main():
         async with open_cluster(tmp_path) as cluster:
             if has_host_names:
@@ -66,11 +45,8 @@ def test_new_members_stay_out_even_after_the_member_that_refused_them_is_down(
     asyncio.run(main())
 
 
-@pytest.mark.parametrize(("has_host_names", "is_old"), [(False, False), (True, False), (False, True)])
-def test_cluster_that_was_founded_in_a_members_absence_yields_to_it(has_host_names, is_old, tmp_path, request):
-    if is_old:
-        request.getfixturevalue("old_handshake")
-
+@pytest.mark.parametrize("has_host_names", [False, True])
+def test_cluster_that_was_founded_in_a_members_absence_yields_to_it(has_host_names, tmp_path):
     async def main():
         async with open_cluster(tmp_path) as cluster:
             if has_host_names:
@@ -108,23 +84,6 @@ def test_emptied_node_with_a_longer_list_stays_out_and_rejoins_with_the_right_on
             await eventually_async(lambda: node.rejoiner.completed)
             assert node.status().failure is None
             cluster.assert_blocks_took_turns()
-
-    asyncio.run(main())
-
-
-def test_emptied_node_with_a_shorter_list_does_not_rejoin_peers_of_an_earlier_release(tmp_path, old_handshake):
-    async def main():
-        async with open_cluster(tmp_path, 5) as cluster:
-            await cluster.start_all()
-            await wait_until_all_follow(cluster)
-            for name in cluster.names:  # A node that has state says so in its greeting.
-                await cluster.stop(name)
-                await cluster.start(name)
-            await eventually_async(lambda: len(cluster.nodes["node1"].transport._registry.known) == 4)
-            await wipe(cluster, tmp_path, "node3")
-            node = (await cluster.start("node3", members=list_first(cluster, 3))).node
-            await wait_for_failure(node, "has more members")
-            assert node.rejoiner.completed == 0
 
     asyncio.run(main())
 

@@ -1,7 +1,7 @@
 """The procedures of "Operate a cluster" and "Change a cluster's members or protocol", step by step.
 
 `follow` asserts for each that no blocks overlapped and that the tokens rose. `tests/released` has the procedures that
-need an earlier release.
+need the previous release.
 """
 
 import asyncio

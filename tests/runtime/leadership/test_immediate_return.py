@@ -29,7 +29,7 @@ def make_leader(node: Node) -> None:
     """Make a node lead without an election."""
     node.replica._token = 3
     node.replica.leads_until = lambda: math.inf  # type: ignore[method-assign]
-    node.look()
+    node.check_leadership()
 
 
 def run_blocks(folder: Path, ports: list[int], body: Callable[[Node, Term], object]) -> list[warnings.WarningMessage]:

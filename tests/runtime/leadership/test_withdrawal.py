@@ -116,23 +116,6 @@ def test_blocked_event_loop_is_reported(tmp_path, caplog):
     assert sum("asyncio.to_thread" in message for message in warnings) >= 1
 
 
-def test_leader_gives_way_to_an_old_peer_while_its_other_peer_is_connected_but_silent(tmp_path):
-    async def main():
-        async with open_cluster(tmp_path) as cluster:
-            await cluster.start_all()
-            name, token = await cluster.wait_for_leader()
-            leader = cluster.nodes[name]
-            silent, old = (node for node in cluster.nodes.values() if node is not leader)
-            await eventually_async(lambda: leader.status().exclusive.in_force)
-            old.replica.lease.close()
-            old.replica.lease = None
-            leader.mode.record_connection(old.settings.me, has_lease_layer=False)
-            silent.replica.suspend()
-            assert (await asyncio.wait_for(cluster.wait_for_leader(above=token), 30))[0] == str(old.settings.me)
-
-    asyncio.run(main())
-
-
 def test_stall_is_reported_again_only_if_it_is_much_longer(caplog):
     stalls = StallWarning(Name("node", 0), PROCESS)
     for seconds in (0.1, 0.2, 0.3, 3.0, 3.0):
@@ -143,8 +126,8 @@ def test_stall_is_reported_again_only_if_it_is_much_longer(caplog):
 def test_reason_names_the_peers_that_are_known_last():
     async def main():
         withdrawal = Withdrawal(ONE, Scene().replica, None, lambda: None)
-        withdrawal.begin(Cause.NO_GRANTS, "it needs node2")
-        withdrawal.begin(Cause.NO_GRANTS, "it needs node2, node3")
+        withdrawal.begin(Cause.DISPUTE, "it needs node2")
+        withdrawal.begin(Cause.DISPUTE, "it needs node2, node3")
         assert withdrawal.reason.endswith("node2, node3")
 
     asyncio.run(main())

@@ -95,7 +95,7 @@ def test_block_runs_again_if_the_lease_is_renewed_during_its_cleanup(tmp_path):
             cluster.may_end["node1"] = False
             node = cluster.nodes["node1"]
             node.replica.lease.until = float("-inf")
-            node.look()
+            node.check_leadership()
             _, token = await cluster.wait_for_leader()
             cluster.may_end["node1"] = True
             await asyncio.wait_for(eventually_async(lambda: len(cluster.events) >= 3), 30)
@@ -107,7 +107,7 @@ def test_block_runs_again_if_the_lease_is_renewed_during_its_cleanup(tmp_path):
 def test_thread_leaves_its_block_although_the_lapsed_lease_is_renewed(tmp_path):
     def lapse(node):
         node.replica.lease.until = float("-inf")
-        node.look()
+        node.check_leadership()
 
     with Election(Cluster(tmp_path, 1).config, node="node1") as election, election.leadership() as leading:
         election.call(lapse)

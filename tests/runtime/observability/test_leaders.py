@@ -92,24 +92,6 @@ def test_old_failed_election_is_not_given_as_reason(cluster: Cluster) -> None:
     assert cluster.nodes[TWO].record_own_leadership(5).why == "node1 stepped down because it transferred leadership"
 
 
-@pytest.mark.parametrize(
-    ("sent", "logged"),
-    [
-        ("leads no more: it has handed over", "lost leadership because it has handed over"),
-        ("stepped down: it transferred leadership", "stepped down because it transferred leadership"),
-        ("has stopped for good: disk {0}: full", "failed (disk {0}: full)"),
-        ("retired: a later version's reason", "retired: a later version's reason"),
-    ],
-)
-def test_reason_from_another_version_is_readable(cluster: Cluster, sent: str, logged: str) -> None:
-    cluster.nodes[THREE].handle_note(ONE, msgspec.msgpack.encode(["leads", None, 0.0, sent]))
-    cluster.nodes[THREE].handle_note(TWO, msgspec.msgpack.encode(["leads", 5, 0.0, f"node1 {sent}"]))
-    assert cluster.said[THREE][1:] == [
-        f"orders has no known leader: node1 {logged}",
-        f"node2 is the leader of orders (token 5): node1 {logged}",
-    ]
-
-
 def test_timeout_without_enough_silence_is_not_given_as_reason(cluster: Cluster) -> None:
     cluster.after(0.2)
     cluster.nodes[TWO].record_timeout(ELECTION)

@@ -150,7 +150,7 @@ def test_command_is_stopped_when_node_fails(tmp_path: Path, ports: list[int]) ->
                 await asyncio.sleep(0.01)
             node.replica.close()
             node.replica._world.failed(StorageError("the disk is full"))
-            node.look()
+            node.check_leadership()
             with pytest.raises(NodeFailedError, match="the disk is full"):
                 await runs
             gone(int((tmp_path / "pid").read_text()))

@@ -8,13 +8,12 @@ from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass, field
 from random import Random
 
-import msgspec
-
 from oneleader.runtime.process import Name
 from oneleader.runtime.transport import MalformedPayloadError, Transport
 from oneleader.runtime.transport.addresses import Address
 from oneleader.runtime.transport.cluster import Cluster
 from oneleader.runtime.transport.frames import frame
+from oneleader.runtime.transport.handshake import Handshake, Terms, opening
 from oneleader.runtime.transport.limits import Limits
 from oneleader.runtime.transport.tcp import TcpTransport
 from oneleader.runtime.transport.tls import TlsFiles
@@ -42,7 +41,7 @@ def reserved(*names: Name) -> Iterator[dict[Name, Address]]:
 
 def hello(sender: Name, to: Name) -> bytes:
     """A frame in which a node of the cluster `orders` says who it is."""
-    return frame(msgspec.msgpack.encode(["hello", 1, "orders", "raft", SPEC, list(sender), list(to)]))
+    return frame(opening(Handshake(Terms("orders", "raft", (SPEC,), sender, frozenset({to})), to, None)))
 
 
 def member(me: Name, addresses: dict[Name, Address]) -> Cluster:

@@ -100,14 +100,19 @@ def test_specs_match_if_they_share_an_identity(spec: tuple[str, ...], is_same: b
     assert (both == (TWO, ONE)) is is_same
 
 
-def test_handshake_falls_back_to_spec_hashes_for_old_peers() -> None:
-    terms = replace(TERMS, spec=("1:ab", "own", "released"))
-    said = [msgspec.msgpack.decode(opening(Handshake(terms, TWO, None, tried=n)) or b"")[4] for n in range(4)]
-    assert said == ["own", "released", "own", "released"]
-    hello = ["hello", 1, "orders", "raft", "released", list(TWO), list(ONE)]
-    answer = advance_handshake(Handshake(terms, None, None), msgspec.msgpack.encode(hello))
-    assert isinstance(answer.then, Handshake)
-    assert msgspec.msgpack.decode(answer.say or b"")[4] == "released"
+@pytest.mark.parametrize("dialled", [None, TWO])
+@pytest.mark.parametrize(
+    ("entries", "more", "is_accepted"),
+    [(7, [], False), (14, [], False), (16, [], True), (16, [[0, 8, 0]], False), (16, [[0, 11, 0], "later"], True)],
+    ids=["first release", "without a run", "previous release", "older release", "next release"],
+)
+def test_peer_that_is_too_old_is_refused(entries, more, is_accepted, dialled):
+    hello = msgspec.msgpack.decode(opening(Handshake(OTHER, ONE, None)))[:entries] + more
+    outcome = advance_handshake(Handshake(TERMS, dialled, None), msgspec.msgpack.encode(hello)).then
+    assert isinstance(outcome, Refusal) != is_accepted
+    if not is_accepted:
+        assert (outcome.reason, outcome.claimed) == (Reason.VERSION, TWO)
+        assert "too old" in outcome.detail
 
 
 def test_certificate_must_match_claimed_name() -> None:
@@ -122,7 +127,7 @@ def test_certificate_must_match_claimed_name() -> None:
 
 
 def test_responder_must_be_the_dialled_node() -> None:
-    answer = ["hello", 1, "orders", "raft", SPEC, list(THREE), list(ONE)]
+    answer = msgspec.msgpack.decode(opening(Handshake(replace(OTHER, me=THREE), ONE, None)))
     turn = advance_handshake(Handshake(TERMS, TWO, None), msgspec.msgpack.encode(answer))
     assert isinstance(turn.then, Refusal)
     assert turn.then.reason is Reason.ADDRESSEE
@@ -148,9 +153,10 @@ def test_rejection_from_other_wire_version_is_parsed() -> None:
 
 
 def test_echoed_peer_text_is_short_and_printable() -> None:
-    said = ["hello", 1, "\x1b[2J\n" * 300, "raft", SPEC, list(TWO), list(ONE)]
-    turn = advance_handshake(Handshake(TERMS, None, None), msgspec.msgpack.encode(said))
+    said = opening(Handshake(replace(OTHER, cluster="\x1b[2J\n" * 300), ONE, None))
+    turn = advance_handshake(Handshake(TERMS, None, None), said)
     assert isinstance(turn.then, Refusal)
+    assert turn.then.reason is Reason.CLUSTER
     assert turn.then.detail.isprintable()
     assert turn.say is not None
     assert len(turn.say) < HANDSHAKE_BYTES

@@ -241,7 +241,6 @@ def test_notes_reach_connected_peers_separately_from_payloads() -> None:
                 await eventually_async(lambda: bool(two.notes))
                 assert (two.notes, two.got) == ([(ONE, b"read")], [])
                 assert one.transport.trouble(TWO) is None
-                assert not one.transport.writes_no_notes(TWO)
 
     run(scene, ONE, TWO)
 

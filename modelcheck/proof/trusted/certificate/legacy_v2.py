@@ -1,4 +1,4 @@
-"""The frozen wording of version 2 certificates, which Oneleader 0.1.0 wrote.
+"""The frozen wording of version 2 certificates.
 
 `recheck` compares the text in a certificate with the text that it computes, so that a certificate cannot describe more
 than it proves. This module computes that text for old certificates. Use it only to verify them. Never edit it."""

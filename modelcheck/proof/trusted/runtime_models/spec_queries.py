@@ -109,7 +109,7 @@ def build_rejoin_queries(protocol: Protocol, basis: Basis, size: int | None) -> 
         assert roles.vote is not None
         return require_election(step, roles, (step.before.nodes(roles.vote), step.after.nodes(roles.vote)))
 
-    # The built-in quorum is shown to be a majority in either case, as in the certificates of earlier releases.
+    # The built-in quorum is shown to be a majority in either case, because stored certificates list that query.
     is_built_in = all(item.span == NOWHERE for item in protocol.definitions if item.name == QUORUM)
     yield from _build_quorum_queries(setting, needs_majority=protocol.leader.confirmed_by is None or is_built_in)
     yield from _build_step_queries(setting, basis, require, lambda step: _assume_one_vote(step, roles))

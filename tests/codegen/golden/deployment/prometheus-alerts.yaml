@@ -8,7 +8,6 @@
 groups:
   - name: raft-election
     rules:
-      # A node of a release before 0.6.0 reports no name, so it may be the leader of any cluster in its namespace.
       - alert: NoLeader
         expr: >-
           sum by (namespace, oneleader_cluster) (
@@ -17,10 +16,6 @@ groups:
             or on (namespace) (oneleader_leader{job="raft-election",oneleader_cluster=""} or 0 * up{job="raft-election",oneleader_cluster=""})
             or (oneleader_leader{job="raft-election",oneleader_cluster!=""} or 0 * up{job="raft-election",oneleader_cluster!=""})
           ) == 0
-          unless on (namespace) (
-            oneleader_leader{job="raft-election",oneleader_cluster=""} == 1
-            unless ignoring (oneleader_cluster) oneleader_cluster_info{job="raft-election"}
-          )
           or absent(oneleader_leader{job="raft-election"} or up{job="raft-election"})
         for: 30s
         labels: {severity: critical}

@@ -1,4 +1,4 @@
-"""A service that uses the emitted package of `duty.elect`: `python service.py roster.toml worker.toml`."""
+"""A service that uses the emitted package of `duty.elect`: `python duty_service.py roster.toml worker.toml`."""
 
 import asyncio
 import dataclasses
@@ -8,7 +8,7 @@ from pathlib import Path
 
 from duty.roster import PROCESS as ROSTER
 from duty.runtime.config import read_config, settings_of
-from duty.runtime.node import NodeFailed, open_node
+from duty.runtime.node import NodeFailedError, open_node
 from duty.worker import PROCESS as WORKER
 
 KINDS = {"worker": WORKER, "roster": ROSTER}
@@ -36,5 +36,5 @@ async def main(roster, worker):
 
 try:
     asyncio.run(main(*sys.argv[1:]))
-except NodeFailed as problem:
+except NodeFailedError as problem:
     sys.exit(str(problem))

@@ -1,4 +1,4 @@
-"""Programs of 0.4.0 and 0.5.0 whose disk fails for a while. A limit on the size of files makes every write fail."""
+"""Programs whose disk fails for a while. A limit on the size of files makes every write fail."""
 
 import contextlib
 import http.client
