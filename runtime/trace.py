@@ -18,6 +18,10 @@ from oneleader.runtime.replica import TakenStep
 log = logging.getLogger("oneleader")
 
 VERSION = 2
+STREAMS = ("/dev/stdout", "/dev/stderr", "/dev/fd/", "/proc/self/fd/")
+"""The names of inherited descriptors, which may lead to a log file."""
+LINE_STARTS = (b'{"cluster":', b'{"oneleader-trace":', b'{"event":', b'{"arguments":')
+"""How a trace can start. After a rotation of the file, its first line is a step."""
 
 
 @contextlib.contextmanager
@@ -31,8 +35,9 @@ def record_trace(path: Path, settings: Settings, process: Process[Any, Any]) -> 
     If a later write fails, the trace ends there and the node keeps running.
 
     Raises:
-        OSError: The file cannot be opened, or its header cannot be written.
+        OSError: The file holds something else, or cannot be opened, or its header cannot be written.
     """
+    _require_trace(path)
     encode = msgspec.json.Encoder(order="deterministic").encode
     with path.open("a+b", buffering=0) as file:
         header = (
@@ -57,6 +62,18 @@ def record_trace(path: Path, settings: Settings, process: Process[Any, Any]) -> 
                 log.error("stopped recording; the trace %s ends before step %d: %s", path, took.number, error)
 
         yield record
+
+
+def _require_trace(path: Path) -> None:
+    """Raise `OSError` if appending would damage a file of another kind, such as a configuration or a state file."""
+    if not path.is_file() or str(path).startswith(STREAMS):
+        return
+    # Closing a descriptor of the state file would release SQLite's lock, but the node then stops in any case.
+    with path.open("rb") as file:
+        start = file.readline(max(map(len, LINE_STARTS))).rstrip(b"\n")
+    is_torn = start.startswith(b'{"') and any(known.startswith(start) for known in LINE_STARTS)
+    if not start.startswith(LINE_STARTS) and not is_torn and path.stat().st_size > 0:
+        raise OSError(f"{path} already exists, and is not a trace; move it, or set `trace` to another path")
 
 
 def _append(file: FileIO, line: bytes) -> None:

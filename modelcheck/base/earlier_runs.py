@@ -80,7 +80,7 @@ class Store:
                 self._evict(path.parent)
 
     def _evict(self, directory: Path) -> None:
-        if len(entries := list(directory.iterdir())) > self.max_entries:
+        if len(entries := list(directory.glob("[0-9a-f]" * 64))) > self.max_entries:
             for old in list_oldest(entries, keep=self.max_entries):
                 old.unlink()
 

@@ -34,7 +34,6 @@ from oneleader.modelcheck.proof.explain.proof_table import ANSWERS, tabulate_pro
 from oneleader.modelcheck.proof.explain.verdict_json import proof_to_json
 from oneleader.modelcheck.proof.explain.write_certificate import (
     CertificateOptions,
-    check_output_directory,
     save_certificate,
 )
 from oneleader.modelcheck.proof.invariants.common.inferred_clauses import FoundClauses
@@ -67,6 +66,7 @@ from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.modelcheck.source_check.pending import check_source_beside
+from oneleader.outputs.guard import ForeignFileError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source, TextDecodeError, read_text
@@ -177,8 +177,10 @@ class ProofResult(Result):
         """Do the work of `write_certificate` as a part of `run`."""
         if self.answer == VIOLATED or not self.proof.is_certifiable:
             raise InputError("no size was proved, so there is no certificate to write")
-        reject_foreign_directory(directory)
-        save_certificate(self.proof, directory, __version__, run, CertificateOptions(clauses=keep_cnf))
+        try:
+            save_certificate(self.proof, directory, __version__, run, CertificateOptions(clauses=keep_cnf))
+        except ForeignFileError as problem:
+            raise InputError(str(problem)) from None
 
     def to_json(self) -> dict[str, Any]:
         failure = self.failure or ProofFailure(None, "", False)
@@ -488,14 +490,6 @@ def run_proof(plan: ProofPlan, run: RunContext, listener: ProofListener = ProofL
         message = f"`{failure.violated[0]}` in {clauses} is false in a reachable state; correct or remove it"
         raise InputError(message, "clauses")
     return result
-
-
-def reject_foreign_directory(directory: Path) -> None:
-    """Raise InputError if writing a certificate would replace other files, and OSError if it is not a directory."""
-    try:
-        check_output_directory(directory)
-    except FileExistsError as problem:
-        raise InputError(str(problem)) from None
 
 
 def add_clauses(protocol: Protocol, file: Path) -> Protocol:

@@ -23,7 +23,7 @@ from typing import Any, NamedTuple, cast
 import click
 
 from oneleader import __version__
-from oneleader.cli.options.builder import build_command
+from oneleader.cli.options.builder import build_command, list_outputs
 from oneleader.cli.output.status_line import show_status_when_slow
 from oneleader.cli.output.terminal import filter_standard_streams
 
@@ -114,7 +114,9 @@ def _make_runner(name: str) -> Callable[[Any], None]:
             nullcontext() if is_silent else show_status_when_slow(ACTIVITIES[name]),
         ):
             try:
-                _import_command(name).run(options)
+                command = _import_command(name)
+                _validate_outputs(options)
+                command.run(options)
             except Exception as error:
                 _exit_if_mistranslated(error)
                 raise
@@ -148,6 +150,14 @@ def _validate_jobs(options: Any) -> None:
         from oneleader.cli.shared.resume import read_jobs
 
         read_jobs(options)
+
+
+def _validate_outputs(options: Any) -> None:
+    paths = {output: getattr(options, output.field) for output in list_outputs(type(options))}
+    if given := {output: path for output, path in paths.items() if path is not None}:
+        from oneleader.cli.shared.outputs import validate_outputs  # `run` has none, and must not import the checker.
+
+        validate_outputs(options, given)
 
 
 @contextmanager

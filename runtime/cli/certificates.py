@@ -8,6 +8,7 @@ replaced.
 from __future__ import annotations
 
 import os
+import re
 import sys
 import tempfile
 from collections.abc import Callable, Iterator
@@ -41,6 +42,7 @@ from oneleader.runtime.transport.renewal import EXPIRY_WARNING_SECONDS
 from oneleader.runtime.transport.tls import TlsFiles, TlsFilesError, certificate_names, contexts, explain_rejected_files
 
 FOR_ALL, FOR_OWNER = 0o644, 0o600
+CERTIFICATE_BLOCK = re.compile(rb"-----BEGIN (?:X509 )?CERTIFICATE-----[^-]*-----END (?:X509 )?CERTIFICATE-----")
 
 
 class CertificateError(Exception):
@@ -147,7 +149,7 @@ class _Issuer:
         if not self._request.renew:
             return f"{file} expires on {_expiry(existing)}: pass --renew to renew it"
         issued = self._sign(name, existing.public_key())
-        _replace(file, pem_of(issued))
+        _replace_certificate(file, existing, issued)
         return f"renewed {file} with the same key, valid until {_expiry(issued)}"
 
     def _verify(self, files: TlsFiles, name: str) -> None:
@@ -179,7 +181,7 @@ class _Issuer:
             renewed if certificate == authority.certificate else certificate for certificate in self._authorities
         ]
         self._signing = Authority(renewed, authority.key)
-        _replace(self._file, b"".join(map(pem_of, self._authorities)))
+        _replace_certificate(self._file, authority.certificate, renewed)
         yield f"renewed {self._file}, valid until {_expiry(renewed)}: copy it to every node"
 
     def _sign(self, name: str, key: CertificatePublicKeyTypes) -> x509.Certificate:
@@ -267,16 +269,23 @@ def _write_new(file: Path, content: bytes, mode: int) -> None:
         raise
 
 
-def _replace(file: Path, content: bytes) -> None:
-    """Replace a file atomically, because a node may read it at any moment. Symlinks are followed."""
+def _replace_certificate(file: Path, old: x509.Certificate, new: x509.Certificate) -> None:
+    """Replace one certificate, and keep the rest of its file, which may hold a key, a chain or notes.
+
+    The file changes atomically, because a node may read it at any moment. Symlinks are followed.
+    """
     target = file.resolve()
+    content = CERTIFICATE_BLOCK.sub(
+        lambda block: pem_of(new).rstrip() if x509.load_pem_x509_certificate(block[0]) == old else block[0],
+        target.read_bytes(),
+    )
     handle, temporary = tempfile.mkstemp(dir=target.parent, prefix=f".{target.name}-")
     try:
         with os.fdopen(handle, "wb") as opened:
             opened.write(content)
             opened.flush()
             sync_to_disk(opened.fileno())
-            os.fchmod(opened.fileno(), FOR_ALL)
+            os.fchmod(opened.fileno(), target.stat().st_mode & 0o777 if b"PRIVATE KEY" in content else FOR_ALL)
         Path(temporary).replace(target)
     except BaseException:
         with suppress(OSError):

@@ -200,7 +200,7 @@ def build_parser() -> Lark:
     cache_key = f"{rules} {lark.__version__} {sys.version_info}"
     cache_path = writable_cache() / f"grammar-{hashlib.sha256(cache_key.encode()).hexdigest()[:16]}.tables"
     if not cache_path.exists():
-        for old in list_oldest(cache_path.parent.glob("grammar-*.tables"), keep=MAX_CACHED_TABLES - 1):
+        for old in list_oldest(cache_path.parent.glob(f"grammar-{'[0-9a-f]' * 16}.tables"), keep=MAX_CACHED_TABLES - 1):
             with suppress(OSError):
                 old.unlink()
     return Lark(

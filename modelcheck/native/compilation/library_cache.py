@@ -13,6 +13,7 @@ from pathlib import Path
 MAX_CACHE_BYTES = 256 * 2**20
 """The limit on the total size of compiled files. That is enough for several thousand models."""
 SCRATCH_PREFIX = "compiling-"
+_SCRATCH = re.compile(rf"{SCRATCH_PREFIX}[a-z0-9_]{{8}}")
 STALE_SCRATCH_SECONDS = 24 * 3600
 """The age at which a scratch directory is assumed to belong to a process that was killed."""
 
@@ -58,7 +59,7 @@ def _evict(directory: Path, max_bytes: int) -> None:
                 status = entry.stat()
                 if _COMPILED_FILE.fullmatch(entry.name):
                     files.append((status.st_mtime_ns, status.st_size, entry.path))
-                elif entry.name.startswith(SCRATCH_PREFIX) and status.st_mtime < time.time() - STALE_SCRATCH_SECONDS:
+                elif _SCRATCH.fullmatch(entry.name) and status.st_mtime < time.time() - STALE_SCRATCH_SECONDS:
                     shutil.rmtree(entry.path)
     total = 0
     for _, size, path in sorted(files, reverse=True):

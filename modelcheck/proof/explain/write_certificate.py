@@ -4,14 +4,11 @@ from __future__ import annotations
 
 import json
 from dataclasses import asdict, replace
-from errno import ENOTDIR
-from os import strerror
 from pathlib import Path
 from typing import Any
 
 from oneleader.build_id import describe_build
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.base.system_files import has_user_files
 from oneleader.modelcheck.proof.invariants.common.inferred_clauses import count_learned
 from oneleader.modelcheck.proof.search.drup.refutations import refute
 from oneleader.modelcheck.proof.search.recovery.extend import instantiate, list_recovery_clauses
@@ -58,6 +55,7 @@ from oneleader.modelcheck.proof.trusted.solving.size_solver import SMALL_SIZE
 from oneleader.modelcheck.proof.trusted.statements import extract_claim_names, list_unproved_claims
 from oneleader.modelcheck.render.report import time_to_json
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
+from oneleader.outputs import kinds
 from oneleader.spec.analysis.constants import describe_assumption
 from oneleader.spec.immutable import immutable
 
@@ -89,14 +87,6 @@ class CertificateOptions:
     times: bool = True
 
 
-def check_output_directory(folder: Path) -> None:
-    """Raise FileExistsError if `folder` holds other files, or NotADirectoryError if it is not a directory."""
-    if folder.exists() and not folder.is_dir():
-        raise NotADirectoryError(ENOTDIR, strerror(ENOTDIR), str(folder))
-    if folder.exists() and has_user_files(folder) and not (folder / MANIFEST).exists():
-        raise FileExistsError(f"{folder} contains other files; use a new directory")
-
-
 def save_certificate(
     proof: Proof,
     folder: Path,
@@ -114,12 +104,11 @@ def save_certificate(
         contents: The optional parts to include.
 
     Raises:
-        FileExistsError: `folder` contains files that are not a certificate.
+        ForeignFileError: `folder` contains files that are not a certificate.
         MissingSolverError: The SAT solver is not installed.
         OSError: The directory cannot be written.
     """
-    check_output_directory(folder)
-    with replace_directory_atomically(folder) as staging:
+    with replace_directory_atomically(folder, kinds.CERTIFICATE) as staging:
         for name, content in _build_files(proof, version, run, contents).items():
             path = staging / name
             path.parent.mkdir(exist_ok=True, parents=True)

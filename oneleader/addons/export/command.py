@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from oneleader.addons.export.exporting import export
 from oneleader.addons.export.options import ExportOptions
-from oneleader.cli.output.console import exit_on_error, fail, print_note, read, write
+from oneleader.cli.output.console import exit_on_error, print_note, read, require_output, write
 from oneleader.cli.shared.nodes_option import resolve_sizes
+from oneleader.outputs import kinds
 
 
 def run(request: ExportOptions) -> None:
@@ -27,10 +28,10 @@ def run(request: ExportOptions) -> None:
     if request.out is None:
         print("\n".join(files.values()), end="")
         return
-    if request.out.exists() and not request.out.is_dir():
-        fail(f"{request.out} is not a directory")
+    for name, text in files.items():
+        require_output(request.out / name, kinds.EXPORT, text.encode)
     with exit_on_error():
         request.out.mkdir(parents=True, exist_ok=True)
     for name, text in files.items():
-        write(request.out / name, text)
+        write(request.out / name, text, kinds.EXPORT)
         print(request.out / name)

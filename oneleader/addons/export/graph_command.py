@@ -9,6 +9,7 @@ from oneleader.cli.output.formats import GRAPHS
 from oneleader.cli.shared.nodes_option import resolve_sizes
 from oneleader.modelcheck.render.state_graph import TooManyStatesError, build_state_graph
 from oneleader.modelcheck.search.models import describe_sizes
+from oneleader.outputs import kinds
 from oneleader.spec.analysis.founders import find_founder_variables
 
 
@@ -29,5 +30,5 @@ def run(request: GraphOptions) -> None:
     if request.out is None:
         print(text, end="")
     else:
-        write(request.out, text)
+        write(request.out, text, kinds.GRAPH)
         print(f"{request.out}: {graph.number_of_nodes()} states, {graph.number_of_edges()} edges")

@@ -14,6 +14,7 @@ from oneleader.cli.options.shared import (
     Timed,
 )
 from oneleader.cli.output.formats import EXPORTERS, GRAPHS
+from oneleader.outputs import kinds
 from oneleader.spec.immutable import immutable
 
 
@@ -41,7 +42,8 @@ class ExportOptions:
     faults: Faults = None
     timed: Timed = None
     out: Annotated[
-        Path | None, Option("Write the files to this directory.", metavar="DIR", shown="standard output")
+        Path | None,
+        Option("Write the files to this directory.", metavar="DIR", writes=kinds.EXPORT, shown="standard output"),
     ] = None
     symmetry: Annotated[bool, Option("Declare the processes symmetric in the exported model.")] = False
     inductive: Annotated[
@@ -69,6 +71,9 @@ class GraphOptions:
         ),
     ] = None
     to: Annotated[str, Option("Write the graph in this format.", choices=GRAPHS)] = "dot"
-    out: Annotated[Path | None, Option("Write the graph to this file.", metavar="FILE", shown="standard output")] = None
+    out: Annotated[
+        Path | None,
+        Option("Write the graph to this file.", metavar="FILE", writes=kinds.GRAPH, shown="standard output"),
+    ] = None
     limit: Annotated[int, Option("Reject a model that has more than this many states.", metavar="N")] = 2000
     progress: Annotated[bool | None, PROGRESS] = None

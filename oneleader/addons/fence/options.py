@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Annotated
 
 from oneleader.cli.options.builder import Argument, Option
+from oneleader.outputs import kinds
 from oneleader.spec.immutable import immutable
 
 HTTP_LISTENS = "127.0.0.1:8200"
@@ -56,7 +57,13 @@ class FenceOptions:
         ),
     ] = None
     state: Annotated[
-        Path | None, Option("http (required): store the highest token in this file.", metavar="FILE", shown="none")
+        Path | None,
+        Option(
+            "http (required): store the highest token in this file.",
+            metavar="FILE",
+            writes=kinds.FENCE_STATE,
+            shown="none",
+        ),
     ] = None
     listen: Annotated[
         str | None,

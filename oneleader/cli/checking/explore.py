@@ -13,6 +13,7 @@ from oneleader.cli.output.console import exit_on_error, fail, print_prose, read,
 from oneleader.cli.output.progress import progress_line
 from oneleader.cli.shared.nodes_option import resolve_sizes
 from oneleader.modelcheck.search.safety.engines import EngineUnavailableError
+from oneleader.outputs import kinds
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.parsing.parser import read_spec_text
@@ -88,7 +89,7 @@ def _load_traces(settings: Settings, traces: tuple[Path, ...]) -> LoadedRun:
 
 def _save_page(settings: Settings, loaded: LoadedRun | None, page: Path) -> None:
     """Write a page that replays the given trace or, by default, the counterexample of a check."""
-    write(page, render_saved_page(loaded.run if loaded is not None else _find_counterexample(settings)))
+    write(page, render_saved_page(loaded.run if loaded is not None else _find_counterexample(settings)), kinds.PAGE)
     print_prose(f"wrote {page}; it replays the run in any browser, without Oneleader")
 
 

@@ -10,7 +10,7 @@ from oneleader.api.loading import reject_missing_suffix
 from oneleader.cli.options.specs import FmtOptions
 from oneleader.cli.output.annotations import annotate_unformatted
 from oneleader.cli.output.atomic_write import encode_like
-from oneleader.cli.output.console import exit_on_error, write_bytes
+from oneleader.cli.output.console import exit_on_error, overwrite
 from oneleader.cli.shared.batch import expand_specs, most_severe, print_summary
 from oneleader.spec.formatting.format import format_source
 from oneleader.spec.parsing.parser import read_spec_bytes
@@ -44,7 +44,7 @@ def _format(path: Path, check_only: bool) -> str:
         if check_only:
             annotate_unformatted(path)
             return UNFORMATTED
-        write_bytes(path, formatted)
+        overwrite(path, formatted)
     except Exit:
         return ERROR
     return REWRITTEN

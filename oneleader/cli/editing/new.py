@@ -5,7 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 
 from oneleader.cli.options.specs import NewOptions
-from oneleader.cli.output.console import fail, print_prose, write
+from oneleader.cli.output.console import fail, print_prose, require_output, write
+from oneleader.outputs import kinds
 from oneleader.spec.shell import quote_path
 from oneleader.spec.template import new_spec
 
@@ -17,7 +18,6 @@ def run(request: NewOptions) -> None:
         text = new_spec(request.name)
     except ValueError as problem:
         fail(str(problem))
-    if path.exists():
-        fail(f"{path} already exists; choose another name, or another file with --out")
-    write(path, text)
+    require_output(path, kinds.NEW_SPEC)
+    write(path, text, kinds.NEW_SPEC)
     print_prose(f"Created {path}. Next, run: oneleader check {quote_path(path)}")

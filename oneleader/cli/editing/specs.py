@@ -17,9 +17,10 @@ from oneleader.cli.output.console import (
     print_prose,
     print_styled,
     resolve_spec,
-    write_bytes,
+    write,
 )
 from oneleader.modelcheck.render.layout import fit_line
+from oneleader.outputs import kinds
 from oneleader.spec.builtin import BROKEN, PROTOCOLS, list_builtin_specs, read_description
 from oneleader.spec.formatting.highlight import highlight
 from oneleader.spec.recipe import BASE_SPEC, RecipeError, apply_recipes, list_recipes, list_warnings
@@ -86,7 +87,5 @@ def _write_edit(request: SpecsOptions) -> None:
 
 
 def _create_file(file: Path, content: bytes) -> None:
-    if file.exists():
-        fail(f"{file} already exists; choose another file name")
-    write_bytes(file, content)
+    write(file, content, kinds.NEW_SPEC)
     print_prose(f"Created {file}. Next, run: oneleader check {quote_path(file)}")

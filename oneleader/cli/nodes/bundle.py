@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 
 from oneleader import __version__
-from oneleader.cli.nodes.deployment import plan_deployment, write_new
+from oneleader.cli.nodes.deployment import plan_deployment
 from oneleader.cli.nodes.generate import (
     NOTHING_WRITTEN,
     ONLY_WRITTEN,
@@ -21,9 +21,11 @@ from oneleader.cli.nodes.generate import (
 from oneleader.cli.nodes.preflight import print_warnings
 from oneleader.cli.nodes.upgrade_options import print_discarded, print_upgrade_advice
 from oneleader.cli.options.nodes import BundleOptions
-from oneleader.cli.output.console import exit_on_error, fail, print_prose, read, write_bytes
+from oneleader.cli.output.console import exit_on_error, fail, print_prose, read, require_output, write
+from oneleader.cli.output.file_sets import write_all
 from oneleader.codegen.python.names import is_reserved
 from oneleader.codegen.python.wheel import NAME, VERSION, Wheel, build_wheel, wheel_name, wheel_version
+from oneleader.outputs import kinds
 from oneleader.spec.shell import quote_path
 
 TAKEN = sys.stdlib_module_names | {"msgspec", "prometheus_client", "uvloop"}
@@ -38,6 +40,8 @@ def run(request: BundleOptions) -> None:
         _validate_wheel(wheel)
         if not request.out.is_dir() and (request.out.exists() or not request.out.parent.is_dir()):
             fail(f"--out: {request.out} is not a directory and cannot be created")
+        if request.version:  # Otherwise the name has a hash of the code, which is not known yet.
+            require_output(request.out / wheel.file, kinds.WHEEL)
         deployment = (
             plan_deployment(request.with_deployment, protocol, wheel) if request.with_deployment is not None else {}
         )
@@ -50,8 +54,8 @@ def run(request: BundleOptions) -> None:
     with exit_on_error(str(request.out)):
         request.out.mkdir(exist_ok=True)
     path = request.out / wheel.file
-    write_bytes(path, build_wheel(wheel, protocol, generated.files))
-    write_new(deployment)
+    write(path, build_wheel(wheel, protocol, generated.files), kinds.WHEEL)
+    write_all(deployment, kinds.DEPLOYMENT)
     if not request.quiet:
         print_package_summary(path, request.spec, protocol, generated)
         if deployment:

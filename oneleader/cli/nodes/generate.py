@@ -12,12 +12,13 @@ from oneleader.api.checking import select_checks
 from oneleader.api.generating import GeneratedPackage, build_package, validate_package_directory, write_package
 from oneleader.api.guarantees import check_spec_obligations, describe_node_losses
 from oneleader.cli.nodes import generate_tests
-from oneleader.cli.nodes.deployment import plan_deployment, write_new
+from oneleader.cli.nodes.deployment import plan_deployment
 from oneleader.cli.nodes.preflight import list_sizes, list_warnings, print_warnings, shrink_check
 from oneleader.cli.nodes.unattended import warn_about_requests
 from oneleader.cli.nodes.upgrade_options import VerifiedUpgrade, print_discarded, print_upgrade_advice, verify_upgrade
 from oneleader.cli.options.nodes import BundleOptions, GenerateOptions
-from oneleader.cli.output.console import exit_on_error, fail, print_prose, read
+from oneleader.cli.output.console import exit_on_error, print_prose, read
+from oneleader.cli.output.file_sets import write_all
 from oneleader.cli.output.progress import progress_line
 from oneleader.cli.shared.nodes_option import resolve_rows
 from oneleader.cli.shared.resume import keep_results
@@ -27,6 +28,7 @@ from oneleader.codegen.python.wheel import Wheel, wheel_name, wheel_version
 from oneleader.modelcheck.base.run import make_plain_run
 from oneleader.modelcheck.render.conditions import warn_of_timely_findings
 from oneleader.modelcheck.search.random_runs.timely_runs import list_timely_findings
+from oneleader.outputs import kinds
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, Protocol
 
@@ -47,11 +49,6 @@ def run(request: GenerateOptions) -> None:
         deployment = (
             plan_deployment(request.with_deployment, protocol, wheel) if request.with_deployment is not None else {}
         )
-        if request.with_deployment is not None and request.out.resolve() in (
-            request.with_deployment.resolve(),
-            *request.with_deployment.resolve().parents,
-        ):
-            fail(f"--with-deployment: choose a directory outside {request.out}, which is replaced on every run")
         plan = None
         if request.with_tests is not None:
             plan = generate_tests.plan_tests(request.with_tests, request.out, protocol, request.runtime_from)
@@ -66,8 +63,8 @@ def run(request: GenerateOptions) -> None:
             tests, steps = generate_tests.render_tests(plan)
     with exit_on_error(str(request.out)):
         write_package(request.out, generated.files)
-    write_new(deployment)
-    generate_tests.replace_all(tests)
+    write_all(deployment, kinds.DEPLOYMENT)
+    write_all(tests, kinds.TESTS)
     if not request.quiet:
         print_package_summary(request.out, request.spec, protocol, generated)
         print_upgrade_advice(predecessor)

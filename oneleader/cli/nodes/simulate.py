@@ -15,7 +15,7 @@ from oneleader.cli.nodes.validate_trace import show_refusal, with_other
 from oneleader.cli.options.nodes import SimulateOptions
 from oneleader.cli.output.console import fail, handle_output_errors, print_prose, read, resolve_spec, show_trace
 from oneleader.cli.output.formats import CHART
-from oneleader.cli.output.saved_runs import save_mixed_spec, save_run
+from oneleader.cli.output.saved_runs import save_mixed_run, save_run
 from oneleader.cli.shared.distribution import exit_on_cluster_error
 from oneleader.cli.shared.nodes_option import resolve_sizes
 from oneleader.cli.shared.resume import open_run
@@ -92,11 +92,11 @@ def _report_and_exit(
                 _print_failure(failure, request)
             print_prose(_format_summary(protocol, result), end="")
     if failure is not None and failure.trace is not None and request.trace is not None:
-        spec = request.spec
-        if mixed is not None:
-            inputs = (resolve_spec(path) for path in (spec, request.upgrades) if path is not None)
-            spec = save_mixed_spec(mixed.protocol.source.text, request.trace, tuple(inputs))
-        save_run(failure.trace, request.trace, spec, "the failing run", is_counterexample=True)
+        if mixed is None:
+            save_run(failure.trace, request.trace, request.spec, "the failing run", is_counterexample=True)
+        else:
+            inputs = tuple(resolve_spec(path) for path in (request.spec, request.upgrades) if path is not None)
+            save_mixed_run(failure.trace, mixed.protocol.source.text, request.trace, inputs, "the failing run")
     raise Exit(0 if failure is None else EXIT_VIOLATED)
 
 

@@ -29,7 +29,7 @@ from oneleader.cli.output.console import (
     show_report,
     write,
 )
-from oneleader.cli.output.saved_runs import save_mixed_spec, save_run
+from oneleader.cli.output.saved_runs import save_mixed_run
 from oneleader.cli.shared.nodes_option import resolve_rows_for_both
 from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.budgets import CHECK_THRESHOLD_STATES
@@ -54,6 +54,7 @@ from oneleader.modelcheck.upgrades.mixed_cluster import (
 from oneleader.modelcheck.upgrades.proof import ProofAttempt, prove_upgrade
 from oneleader.modelcheck.upgrades.summary import summarize_upgrade
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
+from oneleader.outputs import kinds
 from oneleader.spec.analysis.constants import find_constant_quorum
 from oneleader.spec.analysis.upgrade import IncompatibleSpecsError, SpecChange, compare_for_upgrade, parse_initializers
 from oneleader.spec.builtin import choose_display_names
@@ -97,6 +98,7 @@ def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeO
             write(
                 request.save,
                 exit_if_incompatible(lambda: build_mixed_cluster(old, new, world, saved)).protocol.source.text,
+                kinds.MIXED_SPEC,
             )
         result = exit_if_incompatible(
             lambda: check_upgrade(
@@ -117,7 +119,7 @@ def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeO
                 result, proof=_prove_upgrade(build_mixed_cluster(old, new, world, UpgradeMode.FREELY), context)
             )
             if result.proof is not None and request.save is not None:
-                write(request.save, result.proof.protocol.source.text)
+                write(request.save, result.proof.protocol.source.text, kinds.MIXED_SPEC)
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # a second Ctrl-C must not discard the result
     with handle_output_errors():
         if request.as_json:
@@ -132,8 +134,8 @@ def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeO
         and request.trace is not None
     ):
         inputs = (resolve_spec(request.old), resolve_spec(request.new))
-        spec = save_mixed_spec(result.violated_scenario.mixed.protocol.source.text, request.trace, inputs)
-        save_run(result.violated_scenario.trace, request.trace, spec, "the run", is_counterexample=True)
+        text = result.violated_scenario.mixed.protocol.source.text
+        save_mixed_run(result.violated_scenario.trace, text, request.trace, inputs, "the run")
     raise Exit(EXIT_STATUS[result.answer])
 
 

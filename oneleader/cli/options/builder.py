@@ -17,6 +17,7 @@ import click
 from click.shell_completion import CompletionItem
 
 from oneleader.cli.options.groups import COMMON, COMMON_FLAGS, TITLES, choose_section
+from oneleader.outputs.kinds import Kind
 from oneleader.spec.immutable import immutable
 
 Completer = Callable[[Sequence[str], str], Iterable[CompletionItem]]
@@ -61,6 +62,8 @@ class Option:
         names: The flags, if they differ from the field's name.
         shown: The default as `--help` describes it, if the value is not self-explanatory.
         choices: The allowed values.
+        writes: The kind of output, if the value is a path that the command writes to.
+        extends: The field of an input that may be the same file, because the output keeps its text.
     """
 
     help: str
@@ -69,6 +72,18 @@ class Option:
     shown: str | None = None
     choices: Iterable[str] | None = None
     complete: Completer | None = None
+    writes: Kind | None = None
+    extends: str | None = None
+
+
+@immutable
+class Output:
+    """An option that names an output."""
+
+    field: str
+    flag: str
+    kind: Kind
+    extends: str | None
 
 
 @immutable
@@ -141,6 +156,21 @@ def build_command(name: str, options: type, run: Callable[[Any], None]) -> click
     )
 
 
+def list_outputs(options: type) -> list[Output]:
+    """Return the options of a command that name an output."""
+    hints = get_type_hints(options, include_extras=True)
+    declared = {field.name: get_args(hints[field.name])[1] for field in fields(options)}
+    return [
+        Output(name, _list_flags(name, option)[0], option.writes, option.extends)
+        for name, option in declared.items()
+        if isinstance(option, Option) and option.writes is not None
+    ]
+
+
+def _list_flags(name: str, option: Option) -> tuple[str, ...]:
+    return option.names or (f"--{name.replace('_', '-')}",)
+
+
 def _build_parameter(field: Field[Any], hint: Any) -> click.Parameter:
     annotated, declaration = get_args(hint)
     kind, is_multiple = _unwrap_type(annotated)
@@ -156,7 +186,7 @@ def _build_parameter(field: Field[Any], hint: Any) -> click.Parameter:
         attributes["type"] = click.Choice(list(declaration.choices))
     if isinstance(declaration, Argument):
         return _Positional(field.name, declaration, nargs=-1 if is_multiple else 1, **attributes)
-    names = declaration.names or (f"--{field.name.replace('_', '-')}",)
+    names = _list_flags(field.name, declaration)
     if kind is bool:
         attributes |= {"is_flag": True} if "/" not in names[0] else {}
     default = "none" if required else _describe_default(field.default, declaration)

@@ -16,6 +16,7 @@ from oneleader.cli.options.shared import (
     json_option,
     spec_argument,
 )
+from oneleader.outputs import kinds
 from oneleader.spec.immutable import immutable
 
 
@@ -69,6 +70,7 @@ class UpgradeOptions:
         Option(
             "Write the mixed-version cluster as a spec, for `prove` or `explore`.",
             metavar="FILE.elect",
+            writes=kinds.MIXED_SPEC,
             shown="not written",
         ),
     ] = None
@@ -77,6 +79,7 @@ class UpgradeOptions:
         Option(
             "Save the counterexample to this file, and the mixed-version spec next to it, for `replay`.",
             metavar="FILE",
+            writes=kinds.RUN,
             shown="not saved",
         ),
     ] = None

@@ -18,6 +18,7 @@ from oneleader.cli.options.shared import (
     json_option,
     spec_argument,
 )
+from oneleader.outputs import kinds
 from oneleader.spec.immutable import immutable
 
 
@@ -55,6 +56,7 @@ class ProveOptions:
         Option(
             "Write a proof certificate to this directory. An older certificate there is replaced.",
             metavar="DIR",
+            writes=kinds.CERTIFICATE,
             shown="none",
         ),
     ] = None
@@ -90,7 +92,13 @@ class ProveOptions:
     ] = None
     invariant: Annotated[
         Path | None,
-        Option("Write the clauses that were found to this file, for --clauses.", metavar="FILE", shown="not written"),
+        Option(
+            "Write the clauses that were found to this file, for --clauses.",
+            metavar="FILE",
+            writes=kinds.CLAUSES,
+            extends="clauses",
+            shown="not written",
+        ),
     ] = None
     keep_cnf: Annotated[bool, Option("Also store the proof's SAT formulas in the certificate, in DIMACS format.")] = (
         False
@@ -123,7 +131,10 @@ class RecheckOptions:
     )
     seconds: Annotated[float, Option("Limit the time of each solver query.", ("--time",), metavar="SECONDS")] = 30.0
     with_proofs: Annotated[
-        Path | None, Option("Write cvc5's own proofs to this new directory.", metavar="DIR", shown="none")
+        Path | None,
+        Option(
+            "Write cvc5's own proofs to this new directory.", metavar="DIR", writes=kinds.SOLVER_PROOFS, shown="none"
+        ),
     ] = None
     jobs: Jobs = None
     resume: Resume = None

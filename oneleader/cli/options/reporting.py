@@ -7,6 +7,7 @@ from typing import Annotated
 
 from oneleader.cli.options.builder import Option
 from oneleader.cli.options.shared import PROGRESS, Jobs, Resume, complete_specs, spec_argument
+from oneleader.outputs import kinds
 from oneleader.spec.immutable import immutable
 
 ALL = "all"
@@ -34,7 +35,13 @@ class ReportOptions:
     ] = None
     out: Annotated[
         Path | None,
-        Option("Write the report to this file.", ("--out", "-o"), metavar="FILE", shown="NAME-report.html"),
+        Option(
+            "Write the report to this file.",
+            ("--out", "-o"),
+            metavar="FILE",
+            writes=kinds.REPORT,
+            shown="NAME-report.html",
+        ),
     ] = None
     format: Annotated[
         str | None,

@@ -11,6 +11,7 @@ from click.shell_completion import CompletionItem
 
 from oneleader.cli.options.builder import Argument, Completer, Option
 from oneleader.cli.output.formats import TRACES
+from oneleader.outputs import kinds
 from oneleader.spec.builtin import list_builtin_specs, locate_spec
 from oneleader.spec.source import TextDecodeError, read_text
 
@@ -108,7 +109,12 @@ Timed = Annotated[
 Format = Annotated[str, Option("Print a counterexample in this format.", choices=TRACES)]
 SavedTrace = Annotated[
     Path | None,
-    Option("Save the run that was found to this file, for `replay` or `explore`.", metavar="FILE", shown="not saved"),
+    Option(
+        "Save the run that was found to this file, for `replay` or `explore`.",
+        metavar="FILE",
+        writes=kinds.RUN,
+        shown="not saved",
+    ),
 ]
 
 # Options for simulations
@@ -166,7 +172,12 @@ On = Annotated[
 ]
 Plot = Annotated[
     Path | None,
-    Option("Write a plot to this .svg or .png file. This needs the `figures` extra.", metavar="FILE", shown="none"),
+    Option(
+        "Write a plot to this .svg or .png file. This needs the `figures` extra.",
+        metavar="FILE",
+        writes=kinds.PLOT,
+        shown="none",
+    ),
 ]
 
 # Options for most commands
@@ -176,6 +187,7 @@ Resume = Annotated[
     Option(
         "Save checkpoints in this directory, and resume from them when the command is run again.",
         metavar="DIR",
+        writes=kinds.SCRATCH,
         shown="none",
     ),
 ]
@@ -184,6 +196,7 @@ Deployment = Annotated[
     Option(
         "Also write deployment files (systemd, Docker, Kubernetes, Prometheus) to this directory.",
         metavar="DIR",
+        writes=kinds.DEPLOYMENT,
         shown="none",
     ),
 ]

@@ -21,6 +21,7 @@ from oneleader.cli.options.shared import (
     ToDeploy,
     json_option,
 )
+from oneleader.outputs import kinds
 from oneleader.spec.immutable import immutable
 
 Pauses = Annotated[
@@ -127,7 +128,10 @@ class CompareOptions:
     on: On = None
     resume: Resume = None
     as_json: Annotated[bool, json_option("compare")] = False
-    csv: Annotated[Path | None, Option("Write one row per size to this CSV file.", metavar="FILE", shown="none")] = None
+    csv: Annotated[
+        Path | None,
+        Option("Write one row per size to this CSV file.", metavar="FILE", writes=kinds.COMPARISON_TABLE, shown="none"),
+    ] = None
     plot: Plot = None
     progress: Annotated[bool | None, PROGRESS] = None
 
@@ -220,7 +224,10 @@ class TuneOptions:
     resume: Resume = None
     as_json: Annotated[bool, json_option("tune")] = False
     csv: Annotated[
-        Path | None, Option("Write every measured setting to this CSV file.", metavar="FILE", shown="none")
+        Path | None,
+        Option(
+            "Write every measured setting to this CSV file.", metavar="FILE", writes=kinds.TUNING_TABLE, shown="none"
+        ),
     ] = None
     plot: Plot = None
     progress: Annotated[bool | None, PROGRESS] = None

@@ -7,6 +7,7 @@ from typing import Annotated
 
 from oneleader.cli.options.builder import Argument, Option
 from oneleader.cli.options.shared import Spec, spec_argument
+from oneleader.outputs import kinds
 from oneleader.spec.immutable import immutable
 
 
@@ -23,7 +24,13 @@ class SpecsOptions:
 
     name: Annotated[str | None, spec_argument("The built-in spec to print.", "list all specs")] = None
     copy: Annotated[
-        Path | None, Option("Copy the spec to this new file instead of printing it.", metavar="FILE", shown="none")
+        Path | None,
+        Option(
+            "Copy the spec to this new file instead of printing it.",
+            metavar="FILE",
+            writes=kinds.NEW_SPEC,
+            shown="none",
+        ),
     ] = None
     recipes: Annotated[
         tuple[str, ...],
@@ -44,7 +51,10 @@ class NewOptions:
     """
 
     name: Annotated[str, Argument("The name of the protocol.", "NAME")]
-    out: Annotated[Path | None, Option("Write the spec to this new file.", metavar="FILE", shown="NAME.elect")] = None
+    out: Annotated[
+        Path | None,
+        Option("Write the spec to this new file.", metavar="FILE", writes=kinds.NEW_SPEC, shown="NAME.elect"),
+    ] = None
 
 
 @immutable

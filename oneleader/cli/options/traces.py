@@ -12,6 +12,7 @@ from oneleader.cli.options.shared import (
     Spec,
 )
 from oneleader.cli.output.formats import CHART, TRACES
+from oneleader.outputs import kinds
 from oneleader.spec.immutable import immutable
 
 
@@ -77,7 +78,12 @@ class ExploreOptions:
     ] = ()
     save: Annotated[
         Path | None,
-        Option("Write the run as a self-contained HTML page, and exit.", metavar="FILE.html", shown="start a server"),
+        Option(
+            "Write the run as a self-contained HTML page, and exit.",
+            metavar="FILE.html",
+            writes=kinds.PAGE,
+            shown="start a server",
+        ),
     ] = None
     port: Annotated[
         int | None,

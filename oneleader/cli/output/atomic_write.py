@@ -6,12 +6,13 @@ import errno
 import os
 import re
 import stat
-import sys
 import tempfile
 from codecs import BOM_UTF8
 from contextlib import suppress
 from io import FileIO
 from pathlib import Path
+
+from oneleader.outputs.guard import find_standard_stream
 
 READ_ONLY_DIRECTORY_ERRORS = (errno.EACCES, errno.EPERM, errno.EROFS, errno.EBUSY)
 """Errors meaning that a file may be writable but not replaceable: its directory is protected, or it is a mount point.
@@ -24,7 +25,7 @@ def write_whole(path: Path, content: bytes) -> None:
     Raises:
         OSError: The write failed. A regular file then keeps its previous content.
     """
-    stream = _find_standard_stream(path)
+    stream = find_standard_stream(path)
     if stream is not None:
         with os.fdopen(os.dup(stream), "wb") as file:  # reopening it would discard what was already printed
             file.write(content)
@@ -33,19 +34,6 @@ def write_whole(path: Path, content: bytes) -> None:
             file.write(content)
     else:
         _write_file(Path(os.path.realpath(path)), content)  # write to the target, so that a symlink is preserved
-
-
-def _find_standard_stream(path: Path) -> int | None:
-    """Return the descriptor of standard output or standard error if `path` refers to one of them."""
-    with suppress(OSError):
-        target = path.stat()
-        for stream in (sys.stdout, sys.stderr):
-            # A test or a caller may have replaced the stream with an object that has no descriptor.
-            with suppress(OSError, ValueError, AttributeError):
-                if os.path.samestat(target, os.fstat(stream.fileno())):
-                    stream.flush()
-                    return stream.fileno()
-    return None
 
 
 def _write_file(path: Path, content: bytes) -> None:

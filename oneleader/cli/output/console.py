@@ -26,6 +26,8 @@ from oneleader.modelcheck.render.layout import fit_line
 from oneleader.modelcheck.search.verdict import BAD_INPUT, EXIT_STATUS, Answer
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.outputs.guard import ForeignFileError, mark_as_own, require_replaceable
+from oneleader.outputs.kinds import Kind
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.control_characters import replace_controls
 from oneleader.spec.diagnostics import Diagnostic, SpecError
@@ -172,7 +174,7 @@ def exit_on_error(file: str = "a file") -> Iterator[None]:
         for line in (*error.differences, f"nothing was written: {error}"):
             print_note(line)
         raise Exit(EXIT_STATUS[Answer.VIOLATED]) from None
-    except TextDecodeError as error:
+    except (TextDecodeError, ForeignFileError) as error:
         fail(str(error))
     except OSError as error:
         fail(f"{error.filename or file}: {error.strerror or error}")
@@ -261,13 +263,21 @@ def show_report(report: Iterable[str | Trace]) -> None:
             print_prose(part)
 
 
-def write(path: Path, text: str) -> None:
-    """Write text as UTF-8 with `write_bytes`."""
-    write_bytes(path, text.encode())
+def write(path: Path, content: str | bytes, kind: Kind) -> None:
+    """Write an output, in UTF-8 if it is text. Exit with status 2 if that fails, or would replace a user's file."""
+    encoded = content.encode() if isinstance(content, str) else content
+    require_output(path, kind, lambda: encoded)
+    overwrite(path, mark_as_own(path, encoded, kind))
 
 
-def write_bytes(path: Path, content: bytes) -> None:
-    """Write a file all or nothing, or write to a pipe or device. Exit with status 2 on failure."""
+def require_output(path: Path, kind: Kind, predict: Callable[[], bytes] | None = None) -> None:
+    """Exit with status 2 if writing to a path would replace a user's file. `predict` returns the new content."""
+    with exit_on_error(str(path)):
+        require_replaceable(path, kind, predict=predict)
+
+
+def overwrite(path: Path, content: bytes) -> None:
+    """Write a file all or nothing, whatever it holds, or write to a pipe or device. Exit with status 2 on failure."""
     try:
         write_whole(path, content)
     except BrokenPipeError:

@@ -7,36 +7,48 @@ import sys
 from itertools import count
 from pathlib import Path
 
-from oneleader.cli.output.console import exit_on_error, print_prose, write, write_bytes
+from oneleader.cli.output.console import exit_on_error, print_prose, write
 from oneleader.cli.output.formats import JSON, TRACES
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.outputs import kinds
+from oneleader.outputs.guard import is_replaceable, is_stream, mark_as_own
 from oneleader.spec.shell import quote_path
+from oneleader.spec.source import Source
 
 
-def save_run(trace: Trace, file: Path, spec: Path, what: str, *, is_counterexample: bool = False) -> None:
+def save_run(
+    trace: Trace, file: Path, spec: Path, what: str, *, is_counterexample: bool = False, spec_sha256: str | None = None
+) -> None:
     """Save a run as JSON and, if `file` is a regular file, print the command that replays it.
 
     Only a new counterexample replaces an earlier one. Any other run, such as a witness or a stall, may come from a
-    fixed spec, which cannot reproduce the earlier counterexample, so that is first copied.
+    fixed spec, which cannot reproduce the earlier counterexample, so that is first copied. `spec_sha256` is the hash
+    of the spec's file, if that has a seal which the trace's own text lacks.
     """
     content = TRACES[JSON](trace).encode()
+    if spec_sha256 is not None:
+        content = content.replace(trace.model.protocol.source.sha256.encode(), spec_sha256.encode(), 1)
     is_stall = trace.violation is not None and trace.violation.is_stall
     if (is_stall or not is_counterexample) and holds_counterexample(file):
         _copy_unless_equal(file, content)
-    write_bytes(file, content)
+    write(file, content, kinds.RUN)
     if file.is_file():
         command = f"oneleader replay {quote_path(spec)} {quote_path(file)}"
         print_prose(f"  saved {what}; to view it, run: {command}", file=sys.stderr)
 
 
-def save_mixed_spec(text: str, run_file: Path, inputs: tuple[Path, ...]) -> Path:
-    """Save the spec of a mixed cluster beside its run, under a name that none of the `inputs` has, and return it."""
-    spec = run_file.with_suffix(".elect")
+def save_mixed_run(trace: Trace, text: str, file: Path, inputs: tuple[Path, ...], what: str) -> None:
+    """Save a counterexample of a mixed cluster, and beside it the spec `text`, under a name that no user's file has."""
+    spec = file.with_suffix(".elect")
+    if is_stream(file):
+        save_run(trace, file, spec, what, is_counterexample=True)
+        return
     with exit_on_error(str(spec)):
-        while spec == run_file or (spec.exists() and any(path.exists() and spec.samefile(path) for path in inputs)):
+        while spec == file or (spec.exists() and not is_replaceable(spec, kinds.MIXED_SPEC, inputs, text.encode())):
             spec = spec.with_suffix(".mixed.elect")
-    write(spec, text)
-    return spec
+    write(spec, text, kinds.MIXED_SPEC)
+    sealed = Source(spec.name, mark_as_own(spec, text.encode(), kinds.MIXED_SPEC).decode())
+    save_run(trace, file, spec, what, is_counterexample=True, spec_sha256=sealed.sha256)
 
 
 def holds_counterexample(file: Path) -> bool:
@@ -57,5 +69,5 @@ def _copy_unless_equal(file: Path, replacement: bytes) -> None:
             return
         names = (file.with_name(f"{file.stem}.counterexample-{number}{file.suffix}") for number in count(1))
         copy = next(name for name in names if not name.exists() or (name.is_file() and name.read_bytes() == content))
-    write_bytes(copy, content)
+    write(copy, content, kinds.RUN)
     print_prose(f"  kept the earlier counterexample in {copy}", file=sys.stderr)

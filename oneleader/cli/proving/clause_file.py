@@ -11,9 +11,12 @@ from pathlib import Path
 from oneleader.api.proving import ProofPlan, ProofResult
 from oneleader.cli.options.proving import ProveOptions
 from oneleader.cli.output.atomic_write import write_whole
-from oneleader.cli.output.console import print_prose, write
+from oneleader.cli.output.console import overwrite, print_prose, write
 from oneleader.modelcheck.proof.trusted.clauses import USER_CLAUSES_HEADING, format_clause_prefix
 from oneleader.modelcheck.render.layout import count
+from oneleader.outputs import kinds
+from oneleader.outputs.guard import is_replaceable, mark_as_own
+from oneleader.outputs.seal import is_intact, remove_seal
 from oneleader.spec.cache import cache_directory, list_oldest
 from oneleader.spec.source import TextDecodeError, read_text
 
@@ -43,13 +46,15 @@ class ClauseFile:
         elif self._is_given_file(file) and self._was_edited(file):
             print_prose(f"  {file} has changed since the proof began, so it was not written", file=sys.stderr)
             self._save_in_cache(result)
-        elif result.proof.proved:
-            write(file, self._join(result) if self._is_given_file(file) else result.invariant)
-            if self._list_network(result):
-                self._print_command(result, file)
         else:
-            write(file, self._join(result))
-            self._print_command(result, file)
+            is_whole = self._is_given_file(file) or not result.proof.proved
+            text = self._join(result) if is_whole else result.invariant
+            if self._is_given_file(file) and not is_replaceable(file, kinds.CLAUSES):
+                overwrite(file, text.encode())  # The user's text stays, and without a seal the file stays theirs.
+            else:
+                write(file, text, kinds.CLAUSES)
+            if not result.proof.proved or self._list_network(result):
+                self._print_command(result, file)
 
     def save_interim(self, result: ProofResult) -> None:
         """Save the clauses in the cache directory, if further clauses could complete the proof."""
@@ -66,7 +71,7 @@ class ClauseFile:
         try:
             directory.mkdir(parents=True, exist_ok=True)
             if not file.exists():
-                write_whole(file, content)
+                write_whole(file, mark_as_own(file, content, kinds.CLAUSES))
         except OSError as error:
             print_prose(
                 f"  cannot save the clauses in {directory} ({error.strerror}); use --invariant", file=sys.stderr
@@ -74,12 +79,14 @@ class ClauseFile:
             return
         with suppress(OSError):
             file.touch()
-            for old in list_oldest(directory.iterdir(), keep=MAX_FILES):
-                old.unlink()
+            for old in list_oldest(directory.glob("*.invariant"), keep=MAX_FILES):
+                if is_intact(old.read_bytes()):
+                    old.unlink()
         self._print_command(result, file)
 
     def _join(self, result: ProofResult) -> str:
-        return (f"{self._given.rstrip()}\n\n" if self._given.strip() else "") + result.invariant
+        given = remove_seal(self._given.encode()).decode().rstrip()
+        return (f"{given}\n\n" if given else "") + result.invariant
 
     def _is_given_file(self, file: Path) -> bool:
         return self._request.clauses is not None and self._request.clauses.resolve() == file.resolve()

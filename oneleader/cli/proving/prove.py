@@ -17,7 +17,6 @@ from oneleader.api.proving import (
     ProofListener,
     ProofResult,
     plan_proof,
-    reject_foreign_directory,
     run_proof,
 )
 from oneleader.cli.options.proving import ProveOptions
@@ -41,7 +40,7 @@ from oneleader.cli.output.stages import list_stages
 from oneleader.cli.proving.clause_file import ClauseFile
 from oneleader.cli.shared.batch import Emit, run_for_each_spec
 from oneleader.cli.shared.distribution import count_cluster_cores
-from oneleader.cli.shared.resume import open_run, refuse_inside
+from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.explain.as_text import describe_announcement, summarize_proof
 from oneleader.modelcheck.proof.explain.clause_check import ClauseResult
@@ -170,14 +169,10 @@ def _summarize(result: ProofResult, request: ProveOptions, width: int) -> Summar
 
 def _validate_outputs(request: ProveOptions) -> None:
     """Reject the paths that cannot be written before the proof starts."""
-    refuse_inside(request.resume, request.out)
     if request.invariant is not None and not request.search:
         fail("--invariant cannot be combined with --no-search, which infers no invariant")
     if request.invariant is not None and (request.invariant.is_dir() or not request.invariant.parent.is_dir()):
         fail(f"--invariant: cannot write to {request.invariant}; expected a file in an existing directory")
-    if request.out is not None:
-        with exit_on_error(str(request.out)):
-            reject_foreign_directory(request.out)
 
 
 def _write_outputs(result: ProofResult, request: ProveOptions, clause_file: ClauseFile, context: RunContext) -> None:

@@ -22,7 +22,8 @@ from oneleader.cli.output.console import (
     measure_terminal,
     print_note,
     print_prose,
-    write_bytes,
+    require_output,
+    write,
 )
 from oneleader.cli.output.proof_progress import print_interim
 from oneleader.cli.reporting.build import EXIT_UNKNOWN, build_report
@@ -35,6 +36,7 @@ from oneleader.modelcheck.proof.trusted.answers import UNKNOWN
 from oneleader.modelcheck.proof.trusted.encode.satisfiable import require_satisfiable_sizes
 from oneleader.modelcheck.proof.trusted.scope import expand_size
 from oneleader.modelcheck.render.labels import name_property
+from oneleader.outputs import kinds
 from oneleader.report.build import COMPARISON, FIRST_CHECK, REFUTATIONS
 from oneleader.report.certificates import DEFAULT_OPTIONS, FalseClauseError, start_certificate
 from oneleader.report.html import render_page
@@ -71,6 +73,7 @@ def run(request: ReportOptions) -> None:
     out = request.out or Path(f"{protocol.name}-report.{form}")
     if out.is_dir() or not out.parent.is_dir():
         fail(f"--out: cannot write to {out}; expected a file in an existing directory")
+    require_output(out, kinds.REPORT)
     author = read_author_inputs(request, protocol)
     if form == PDF:
         _require_browser()
@@ -104,8 +107,7 @@ def _write_report(
         fail(f"--clauses: a run violates the clause `{clause}`; correct or remove it. To see the run: {command}")
     context.report(f"writing {out}")
     report = built.report
-    content = _render(form, report, built.certificate, built.measured)
-    write_bytes(out, content)
+    write(out, _render(form, report, built.certificate, built.measured), kinds.REPORT)
     if out.is_file():
         with handle_output_errors():
             print_prose(load_wording().format(report.claims[0].text))

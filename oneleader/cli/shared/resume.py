@@ -24,6 +24,7 @@ RESULTS_FILE = "pieces"
 SECRET_FILE = "resume.key"
 PENDING_MARKER_PREFIX = "asked-"
 """The prefix of the empty marker files, one for each query that has no verdict yet."""
+PENDING_MARKERS = PENDING_MARKER_PREFIX + "[0-9a-f]" * 16
 QUERY_OPTIONS = ("within", "checks", "properties", "sizes", "nodes", "network", "faults", "fairness", "timed")
 """The options that define a query, as opposed to how it is answered."""
 ANSWERS = (EXIT_STATUS[Answer.HOLDS], EXIT_STATUS[Answer.VIOLATED])
@@ -115,10 +116,10 @@ def _open_checkpoint(request: Any, command: str, specs: tuple[str, ...]) -> Iter
             if is_answered or not (has_work or cache.rejected_count):
                 with suppress(OSError):
                     marker.unlink()
-                if has_work and any(folder.glob(f"{PENDING_MARKER_PREFIX}*")):
+                if has_work and any(folder.glob(PENDING_MARKERS)):
                     print_note(f"{folder} was not deleted, because it has unfinished work on other sizes or properties")
                 else:
-                    for file in (folder / RESULTS_FILE, *folder.glob(f"{PENDING_MARKER_PREFIX}*")):
+                    for file in (folder / RESULTS_FILE, *folder.glob(PENDING_MARKERS)):
                         with suppress(OSError):
                             file.unlink()
                     remove_checkpoints(folder)

@@ -12,6 +12,7 @@ from oneleader.cli.output.console import fail
 from oneleader.modelcheck.native.bindings.checkpoint import SUFFIX
 
 ABOUT = "about.json"
+SEARCH_FILES = "[0-9a-f]" * 32 + SUFFIX
 FORMAT = {"format": "oneleader-searches", "version": 1}
 
 
@@ -47,12 +48,12 @@ def _validate_metadata(folder: Path, stored: object, expected: dict[str, object]
 
 
 def has_searches(folder: Path) -> bool:
-    return any(folder.glob(f"*{SUFFIX}"))
+    return any(folder.glob(SEARCH_FILES))
 
 
 def remove_checkpoints(folder: Path) -> None:
     """Delete the search checkpoints and their metadata, and then the directory if it is empty."""
     with suppress(OSError):
-        for file in [*folder.glob(f"*{SUFFIX}"), folder / ABOUT]:
+        for file in [*folder.glob(SEARCH_FILES), folder / ABOUT]:
             file.unlink(missing_ok=True)
         folder.rmdir()

@@ -25,7 +25,6 @@ from oneleader.cli.output.console import (
     print_verdict,
     read,
     write,
-    write_bytes,
 )
 from oneleader.cli.output.progress import open_announcer
 from oneleader.cli.output.stages import list_stages
@@ -36,6 +35,7 @@ from oneleader.cli.shared.memory import parse_memory
 from oneleader.cli.shared.resume import open_run
 from oneleader.cli.shared.simulation_options import split_timers
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.outputs import kinds
 from oneleader.sizing.compare.as_csv import comparison_to_csv
 
 EXIT_UNKNOWN = 3
@@ -115,11 +115,11 @@ def _write_outputs(result: CompareResult, request: CompareOptions) -> None:
     else:
         print_verdict(result.to_text(columns=columns, table_width=measure_terminal(sys.stdout)).splitlines())
     if request.csv is not None:
-        write(request.csv, comparison_to_csv(result.comparison))
+        write(request.csv, comparison_to_csv(result.comparison), kinds.COMPARISON_TABLE)
     if request.plot is not None:
         from oneleader.sizing.compare.plot import render_figure
 
-        write_bytes(request.plot, render_figure(result.comparison, FORMS[request.plot.suffix.lower()]))
+        write(request.plot, render_figure(result.comparison, FORMS[request.plot.suffix.lower()]), kinds.PLOT)
 
 
 def _validate_outputs(request: CompareOptions) -> None:

@@ -26,7 +26,6 @@ from oneleader.cli.output.console import (
     print_prose,
     read,
     write,
-    write_bytes,
 )
 from oneleader.cli.shared.distribution import exit_on_cluster_error
 from oneleader.cli.shared.nodes_option import resolve_sizes
@@ -35,6 +34,7 @@ from oneleader.cli.shared.simulation_options import parse_cluster_sizes, parse_g
 from oneleader.given_values import convert_for_nodes
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.render.layout import format_heading, format_section
+from oneleader.outputs import kinds
 from oneleader.runtime.simulation.cluster import ImpossibleStepError, TwoLeadersError
 from oneleader.sizing.trials.distributions import DistributionError, parse_distribution
 from oneleader.sizing.trials.environment import choose_loss, get_measured_loss, parse_delays, parse_pauses
@@ -110,12 +110,12 @@ def _tune(
     pareto_front = find_pareto_front(measurements)
     chosen = recommendation.choice.taken if recommendation.again is not None else None
     if request.csv is not None:
-        write(request.csv, to_csv(measurements, pareto_front, chosen))
+        write(request.csv, to_csv(measurements, pareto_front, chosen), kinds.TUNING_TABLE)
     if request.plot is not None and (form := _validate_plot_format(request.plot)) is not None:
         from oneleader.sizing.tune.plot import draw
 
         title = f"{protocol.title}, {_format_sizes(ground)}: {describe_world(ground.world)}"
-        write_bytes(request.plot, draw(title, measurements, pareto_front, chosen, request.false_elections, form))
+        write(request.plot, draw(title, measurements, pareto_front, chosen, request.false_elections, form), kinds.PLOT)
     with handle_output_errors():
         if request.as_json:
             document = to_json(protocol, ground, measurements, pareto_front, recommendation, request.false_elections)

@@ -51,7 +51,9 @@ def render_figure(comparison: Comparison, form: str) -> bytes:
             fontsize=8,
         )
         buffer = io.BytesIO()
-        canvas.savefig(buffer, format=form, dpi=150, metadata={"Date": None} if form == "svg" else {"Software": None})
+        canvas.savefig(
+            buffer, format=form, dpi=150, metadata={"Date": None} if form == "svg" else {"Software": "Oneleader"}
+        )
     return buffer.getvalue()
 
 

@@ -69,7 +69,9 @@ def draw(
 def render_figure(figure: Figure, form: Literal["svg", "png"]) -> bytes:
     """Render a figure to bytes, reproducibly."""
     buffer = io.BytesIO()
-    figure.savefig(buffer, format=form, dpi=150, metadata={"Date": None} if form == "svg" else {"Software": None})
+    figure.savefig(
+        buffer, format=form, dpi=150, metadata={"Date": None} if form == "svg" else {"Software": "Oneleader"}
+    )
     if form == "png":
         return buffer.getvalue()
     # Matplotlib leaves trailing spaces in path data.

@@ -56,7 +56,7 @@ def test_witness_is_saved_and_every_earlier_counterexample_is_kept(option, check
     assert saved.name in check("--trace", saved.name, text=fixed).stderr
     assert saved.read_text() == first
     second = first + "\n"
-    for earlier in (first, second, first, "", "[]", first.replace('"violated"', '"witnessed"')):
+    for earlier in (first, second, first, "", first.replace('"violated"', '"witnessed"')):
         saved.write_text(earlier)
         assert check(option, "high", "--trace", saved.name, text=fixed).returncode == 0
         assert saved.read_text() != earlier

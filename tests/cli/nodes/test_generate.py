@@ -13,6 +13,7 @@ from click.exceptions import Exit
 
 from oneleader.cli.nodes.generate import run as run_here
 from oneleader.cli.options.nodes import GenerateOptions
+from oneleader.outputs.seal import remove_seal
 from tests.paths import PYTHONPATH, ROOT
 from tests.support.commands import cli_command, run_cli
 
@@ -67,7 +68,6 @@ def test_generated_package_is_standalone(tmp_path: Path) -> None:
 def test_generate_replaces_existing_package(tmp_path: Path) -> None:
     out = tmp_path / "elected"
     assert run(RAFT, "--out", str(out), "--quiet").returncode == DONE
-    (out / "left_over.py").write_text("", encoding="utf-8")
     done = run("spec/protocols/lock_service.elect", "--out", str(out), "--quiet")
     assert (done.returncode, done.stdout) == (DONE, "")
     kinds = {"client.py", "lock_service.py", "storage.py"}
@@ -107,7 +107,7 @@ def test_runtime_from_omits_vendored_runtime(tmp_path: Path, spec: str) -> None:
     assert run(spec, "--out", str(out), "--quiet", "--runtime-from", "oneleader.runtime").returncode == DONE
     assert files(out) == EMITTED
     for name in files(out):
-        assert (out / name).read_bytes() == (ROOT / "generated" / spec / name).read_bytes()
+        assert remove_seal((out / name).read_bytes()) == (ROOT / "generated" / spec / name).read_bytes() + b"\n\n"
 
 
 @pytest.mark.parametrize(
@@ -149,7 +149,7 @@ def test_generate_rejects_directory_with_user_files(tmp_path: Path) -> None:
         (out / name).write_text(text, encoding="utf-8")
         done = run(RAFT, "--out", str(out))
         assert (done.returncode, done.stdout) == (BAD_INPUT, "")
-        assert "contains other files" in done.stderr
+        assert "already exists, and is not a part of a generated package" in done.stderr
         assert (out / name).read_text(encoding="utf-8") == text
     assert {path.name for path in out.iterdir()} == {"notes.txt", "messages.py"}
 

@@ -12,6 +12,7 @@ import pytest
 
 from oneleader.cli.output.atomic_write import write_whole
 from oneleader.modelcheck.proof.trusted.certificate.directory import replace_directory_atomically
+from oneleader.outputs import kinds
 from tests.paths import PYTHONPATH, ROOT
 from tests.support.commands import cli_command
 
@@ -103,7 +104,7 @@ def test_write_whole_keeps_old_content_on_full_disk(tmp_path: Path, names: int) 
 def test_replacing_directory_preserves_symlink(tmp_path: Path) -> None:
     (tmp_path / "there").mkdir()
     (tmp_path / "link").symlink_to("there")
-    with replace_directory_atomically(tmp_path / "link") as beside:
+    with replace_directory_atomically(tmp_path / "link", kinds.CERTIFICATE) as beside:
         (beside / "file").write_bytes(b"new")
     assert (tmp_path / "link").is_symlink()
     assert (tmp_path / "there" / "file").read_bytes() == b"new"

@@ -75,6 +75,21 @@ def test_expiring_certificates_are_renewed_on_request(asked: CertificateRequest,
     assert is_signed_by(node, old) and is_signed_by(node, new)
 
 
+def test_renewal_keeps_whatever_else_a_certificate_file_holds(asked: CertificateRequest) -> None:
+    list(make(asked, never))
+    extras = {}
+    for name in ("authority", "node1"):
+        file = asked.folder / f"{name}.pem"
+        extras[file] = b"Our notes\n" + file.with_suffix(".key").read_bytes()
+        file.write_bytes(file.read_bytes() + extras[file])
+        file.chmod(0o600)
+    before = contents(asked.folder)
+    list(make(replace(asked, renew=True), never, NOW + 3640 * DAY))
+    for file, extra in extras.items():
+        assert file.read_bytes() != before[file.name]
+        assert (file.read_bytes().endswith(extra), stat.S_IMODE(file.stat().st_mode)) == (True, 0o600)
+
+
 def test_foreign_certificate_files_are_rejected_and_untouched(asked: CertificateRequest, tmp_path: Path) -> None:
     list(make(asked, never))
     there = contents(asked.folder)

@@ -8,7 +8,6 @@ from dataclasses import replace
 from pathlib import Path
 
 from oneleader.modelcheck.base.rounding import adopt_rounding
-from oneleader.modelcheck.base.system_files import is_left_over
 from oneleader.modelcheck.proof.trusted.certificate import legacy_v2, legacy_v4
 from oneleader.modelcheck.proof.trusted.certificate.counters import rebuild_spec
 from oneleader.modelcheck.proof.trusted.certificate.layout import MANIFEST, digest, without_to_json
@@ -27,6 +26,7 @@ from oneleader.modelcheck.proof.trusted.statements import (
 )
 from oneleader.modelcheck.render.report import time_to_json
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults, with_time
+from oneleader.outputs.system_files import is_left_over
 from oneleader.spec import syntax
 from oneleader.spec.analysis.constants import describe_assumption
 from oneleader.spec.analysis.own_quorum import QUORUM

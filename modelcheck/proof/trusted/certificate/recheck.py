@@ -19,7 +19,6 @@ from pathlib import Path
 import msgspec
 
 from oneleader.build_id import is_this_build
-from oneleader.modelcheck.base.system_files import has_user_files
 from oneleader.modelcheck.proof.trusted.answers import HOLDS, NOT_CONFIRMED, WRONG
 from oneleader.modelcheck.proof.trusted.certificate.consistency import (
     is_about,
@@ -55,6 +54,7 @@ from oneleader.modelcheck.proof.trusted.statements import extract_claim_names
 from oneleader.modelcheck.render.report import describe_faults, describe_network
 from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.modelcheck.source_check.background import check_source
+from oneleader.outputs import kinds
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
@@ -169,9 +169,7 @@ def recheck(folder: Path, spec: Protocol | None, solving: Cvc5Options, notify: T
         return _verify_certificate(folder, spec, solving, notify)
     if proofs.resolve().is_relative_to(folder.resolve()):
         raise FileExistsError(f"{proofs} is inside the certificate directory; use a directory outside it")
-    if proofs.exists() and has_user_files(proofs):
-        raise FileExistsError(f"{proofs} contains other files; use a new directory")
-    with replace_directory_atomically(proofs) as staging:
+    with replace_directory_atomically(proofs, kinds.SOLVER_PROOFS) as staging:
         return _verify_certificate(folder, spec, replace(solving, proofs=staging), notify)
 
 

@@ -57,10 +57,12 @@ def test_eviction_spares_other_files(tmp_path, add):
 
 
 def test_only_stale_scratch_directories_are_removed(tmp_path, add):
-    stale, fresh = tmp_path / f"{SCRATCH_PREFIX}stale", tmp_path / f"{SCRATCH_PREFIX}fresh"
-    for directory in (stale, fresh):
+    stale, fresh = tmp_path / f"{SCRATCH_PREFIX}stale123", tmp_path / f"{SCRATCH_PREFIX}fresh123"
+    users = tmp_path / f"{SCRATCH_PREFIX}notes"
+    for directory in (stale, fresh, users):
         directory.mkdir()
         (directory / "model.c").touch()
     os.utime(stale, (0, 0))
+    os.utime(users, (0, 0))
     add(1)
-    assert (stale.exists(), fresh.exists()) == (False, True)
+    assert (stale.exists(), fresh.exists(), users.exists()) == (False, True, True)

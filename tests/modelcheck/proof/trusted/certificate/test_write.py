@@ -26,6 +26,8 @@ from oneleader.modelcheck.proof.trusted.certificate.recheck import recheck
 from oneleader.modelcheck.proof.trusted.certificate.verify_size import Cvc5Options
 from oneleader.modelcheck.proof.trusted.clauses import INFERRED_HEADING
 from oneleader.modelcheck.source_check.background import check_source
+from oneleader.outputs import kinds
+from oneleader.outputs.seal import add_seal
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check, load
@@ -421,14 +423,17 @@ def test_stored_raft_invariant_is_inductive() -> None:
     assert proof.proved, proof.unproved
 
 
+SEALED = add_seal(b"!", kinds.PACKAGE.name, kinds.HASH)
+
+
 @pytest.mark.parametrize("scratch", [None, "inside"])
 def test_full_disk_keeps_old_certificate_and_names_directory(scratch: str | None, tmp_path: Path) -> None:
     folder = tmp_path / "certificate"
     folder.mkdir()
-    (folder / "older").write_text("!")
+    (folder / "older").write_bytes(SEALED)
 
     def filled() -> None:
-        with replace_directory_atomically(folder) as made:
+        with replace_directory_atomically(folder, kinds.PACKAGE) as made:
             (made / "half").write_text("?")
             raise OSError(ENOSPC, strerror(ENOSPC), None if scratch is None else str(made / scratch))
 
@@ -442,14 +447,17 @@ def test_full_disk_keeps_old_certificate_and_names_directory(scratch: str | None
 def test_new_certificate_directory_replaces_old(tmp_path: Path) -> None:
     folder = tmp_path / "deep" / "certificate"
     for name in ("older", "newer"):
-        with replace_directory_atomically(folder) as made:
-            (made / name).write_text("!")
+        with replace_directory_atomically(folder, kinds.PACKAGE) as made:
+            (made / name).write_bytes(SEALED)
     assert [path.name for path in folder.iterdir()] == ["newer"]
     assert [path.name for path in folder.parent.iterdir()] == ["certificate"]
 
 
 def test_unrelated_file_error_keeps_its_filename(tmp_path: Path) -> None:
-    with pytest.raises(FileNotFoundError) as lacking, replace_directory_atomically(tmp_path / "certificate"):
+    with (
+        pytest.raises(FileNotFoundError) as lacking,
+        replace_directory_atomically(tmp_path / "certificate", kinds.CERTIFICATE),
+    ):
         (tmp_path / "nowhere").read_text()
     assert lacking.value.filename == str(tmp_path / "nowhere")
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from pathlib import Path, PurePath
+from pathlib import PurePath
 
 NAMES = {".ds_store", ".localized", "icon\r", "thumbs.db", "ehthumbs.db", "desktop.ini", ".directory"}
 """The lowercase names of such files on macOS, Windows and KDE."""
@@ -20,8 +20,3 @@ def is_left_over(path: PurePath) -> bool:
         or name.endswith(":Zone.Identifier")  # Windows metadata, as Linux sees it
         or "__MACOSX" in path.parts
     )
-
-
-def has_user_files(folder: Path) -> bool:
-    """Return whether a directory contains anything besides such metadata files. Raises OSError."""
-    return any(entry.is_dir() or not is_left_over(PurePath(entry.name)) for entry in folder.iterdir())
