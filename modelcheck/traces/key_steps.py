@@ -37,12 +37,12 @@ class KeyStep:
     text: str
 
 
-def list_key_steps(trace: Trace, description: TraceDescription) -> tuple[KeyStep, ...]:
+def list_key_steps(trace: Trace, description: TraceDescription, min_scenes: int = MIN_SCENES) -> tuple[KeyStep, ...]:
     """Return the steps on which the violation depends, or none for a short run or one that violates nothing.
 
     A delivery or a timeout that only passes a message on is left out, and repetitions are folded.
     """
-    if trace.violation is None or len(description.scenes) < MIN_SCENES:
+    if trace.violation is None or len(description.scenes) < min_scenes:
         return ()
     scenes = {scene.number: scene for scene in description.scenes}
     senders = find_senders(trace, {number: scene.sent_in for number, scene in scenes.items()})
