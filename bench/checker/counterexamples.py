@@ -1,6 +1,6 @@
 """Measure the time until `check`, with empty caches, shows the run of a bug.
 
-A liveness bug names its fix in a comment. Both are checked with `--strict`, and the fix must show no run. A bug in a
+A liveness bug names its fix in a comment. Both are checked, and the fix must show no run. A bug in a
 folder whose name ends in `outages` also counts if `check` names a slow recovery, endless messages or broken links.
 """
 
@@ -60,14 +60,14 @@ def measure_group(title: str, specs: Sequence[Path], limit_seconds: float) -> bo
     read, goal_seconds = (read_finding, OUTAGE_GOAL_SECONDS) if is_outage else (read_run, GOAL_SECONDS)
     quick_count = 0
     for spec in specs:
-        timing = time_run(spec, ["--strict"] if find_fix(spec) else [], limit_seconds, read)
+        timing = time_run(spec, [], limit_seconds, read)
         quick_count += bool(timing.answer) and timing.wall_seconds <= goal_seconds
         shown = timing.answer or "no"
         print(f"| `{spec.stem}` | {shown} | {timing.wall_seconds:.1f} s | {timing.cpu_seconds:.1f} s |", flush=True)
     outcome = "problems were named" if is_outage else "runs were shown"
     print(f"\n{quick_count} of {len(specs)} {outcome} within {goal_seconds:.0f} s.")
     fixes = list(dict.fromkeys(filter(None, map(find_fix, specs))))
-    alarms = [fix.stem for fix in fixes if time_run(fix, ["--strict"], limit_seconds).answer]
+    alarms = [fix.stem for fix in fixes if time_run(fix, [], limit_seconds).answer]
     if fixes:
         print(f"False alarms on {len(fixes)} fixes, each within {limit_seconds:.0f} s: {', '.join(alarms) or 'none'}.")
     return quick_count >= GOAL_SHARE * len(specs) and not alarms

@@ -23,6 +23,8 @@ from oneleader.spec.typechecking.names import STANDARD_PROPERTIES
 from oneleader.spec.typechecking.size_limits import check_argument_counts, check_loop_cost
 from oneleader.spec.types import kind_of
 
+DERIVED_CHECK = "derived"
+"""The name of the check that a command makes up for a spec without one."""
 DEFAULT_CHANNEL = 2
 """The default link capacity in messages. It does not apply to a monotonic message set."""
 

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
         MissingDependencyError,
         OneleaderError,
         TranslationError,
+        UnsafeSpecError,
     )
     from oneleader.api.finding import FindResult, find
     from oneleader.api.generating import GenerateResult, generate
@@ -58,6 +59,7 @@ __all__ = [
     "Run",
     "SpecError",
     "TranslationError",
+    "UnsafeSpecError",
     "check",
     "compare",
     "export",
@@ -81,6 +83,7 @@ _NAMES_BY_MODULE = {
         "MissingDependencyError",
         "OneleaderError",
         "TranslationError",
+        "UnsafeSpecError",
     ),
     "addons.export.exporting": ("ExportResult", "export"),
     "api.finding": ("FindResult", "find"),

@@ -8,6 +8,7 @@ from functools import wraps
 from threading import Event
 from typing import ParamSpec, TypeVar
 
+from oneleader.api.results import Counterexample
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.diagnostics import SpecError
@@ -42,6 +43,18 @@ class InputError(OneleaderError, ValueError):
         super().__init__(message if argument is None else f"{argument}: {message}")
         self.argument = argument
         self.message = message
+
+
+class UnsafeSpecError(OneleaderError):
+    """`generate` has found a violation in the spec, and has written nothing. The command line exits with status 1.
+
+    Attributes:
+        counterexample: The run, or None if the violation has none, as with code that never runs.
+    """
+
+    def __init__(self, message: str, counterexample: Counterexample | None = None) -> None:
+        super().__init__(message)
+        self.counterexample = counterexample
 
 
 class MissingDependencyError(OneleaderError):

@@ -53,7 +53,9 @@ def assert_interrupted(name, *arguments):
 def test_generate_prints_its_warnings_and_what_it_has_written(function, is_written, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(f"oneleader.cli.nodes.generate.{function}", interrupt)
-    assert_interrupted(f"generate_{'late' if is_written else 'early'}", "generate", "vote_forgotten", "--out", "node")
+    assert_interrupted(
+        f"generate_{'late' if is_written else 'early'}", "generate", "vote_forgotten", "--out", "node", "--allow-unsafe"
+    )
     assert Path("node").exists() == is_written
 
 
@@ -69,7 +71,7 @@ def test_generate_prints_its_warnings_and_what_it_has_written(function, is_writt
 def test_interrupt_outside_the_long_phases_says_that_nothing_was_written(command, function, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(f"oneleader.cli.nodes.{function}", interrupt)
-    result = run_cli(command, "vote_forgotten", "--out", "node", "--jobs", "1", "--no-progress")
+    result = run_cli(command, "raft", "--out", "node", "--jobs", "1", "--no-progress")
     assert (result.returncode, result.stderr.count("nothing was written"), Path("node").exists()) == (130, 1, False)
 
 

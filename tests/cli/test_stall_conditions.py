@@ -82,7 +82,8 @@ def test_report_states_the_condition_and_verifies(run, tmp_path):
     assert run("report", "--check", "report.html").returncode == 0
 
 
-def test_generate_warns(run):
-    result = run("generate", "spec.elect", "--out", "package")
-    assert result.returncode == 0
+@pytest.mark.parametrize(("options", "status"), [((), 1), (("--allow-unsafe",), 0)])
+def test_generate_names_the_livelock(run, options, status):
+    result = run("generate", "spec.elect", "--out", "package", *options)
+    assert result.returncode == status
     assert "somebody_serves" in result.stderr

@@ -6,7 +6,8 @@ import re
 import pytest
 
 from oneleader import api
-from oneleader.cli.nodes.preflight import list_warnings
+from oneleader.api.vetting import vet
+from oneleader.modelcheck.base.run import make_plain_run
 from oneleader.modelcheck.proof import prove
 from oneleader.modelcheck.search.random_runs import walks
 from tests.cli.walks_support import write_spec
@@ -84,40 +85,28 @@ def test_report_with_the_violation_can_be_verified(spec, tmp_path, monkeypatch):
     assert run_cli("report", "--check", tmp_path / "report.html").returncode == 0
 
 
-def test_generate_warns_or_refuses(spec, tmp_path):
-    assert run_cli("generate", spec, "--out", tmp_path / "elector", "--refuse-unsafe").returncode == 1
-    result = run_cli("generate", spec, "--out", tmp_path / "elector")
+def test_generate_refuses_or_warns(spec, tmp_path):
+    assert run_cli("generate", spec, "--out", tmp_path / "elector").returncode == 1
+    result = run_cli("generate", spec, "--out", tmp_path / "elector", "--allow-unsafe")
     assert result.returncode == 0
-    assert "--strict" in result.stderr
+    assert "low fails" in result.stderr
 
 
-def test_refuse_unsafe_says_how_to_exclude_an_undeclared_size():
-    *others, warning = list_warnings(api.parse(TWO_VOTES), "my.elect", refuse_unsafe=True)
-    assert "5 nodes" in warning
-    (assumption,) = re.findall("`(assume .*)`", warning)
-    assert list_warnings(api.parse(f"{TWO_VOTES}{assumption}\n"), "my.elect", refuse_unsafe=True) == others
+def test_refusal_says_how_to_exclude_an_undeclared_size():
+    refusal = vet(api.parse(TWO_VOTES), "my.elect", make_plain_run(1))
+    assert [cell.size for cell in refusal.table.violations] == [(5,)]
+    (assumption,) = re.findall("`(assume .*)`", refusal.problem)
+    assert not vet(api.parse(f"{TWO_VOTES}{assumption}\n"), "my.elect", make_plain_run(1)).table.violations
 
 
-@pytest.mark.parametrize(
-    ("text", "options"),
-    [
-        (TWO_VOTES + "check idle: 4 nodes, term <= 0\n", ()),
-        (TWO_VOTES, ("--upgrades", "raft", "--nodes", "5")),
-        (
-            TWO_VOTES.replace("3 nodes", "2 nodes") + "safety few: size(votes) < 3\n",
-            ("--with-deployment", "deploy"),
-        ),
-    ],
-    ids=["declared", "upgraded", "deployed"],
-)
-def test_refuse_unsafe_refuses_an_intended_size(text, options, tmp_path):
-    spec = write_spec(tmp_path, text)
-    result = run_cli("generate", spec, "--out", "elector", "--refuse-unsafe", *options, cwd=tmp_path)
+def test_generate_walks_in_a_deployed_size_that_the_default_walks_skip(tmp_path):
+    spec = write_spec(tmp_path, ELECTION.replace("term < 3", "size(node) != 4"))
+    result = run_cli("generate", spec, "--out", "elector", "--upgrades", "raft", "--nodes", "4", cwd=tmp_path)
     assert result.returncode == 1
-    assert "oneleader check --" in result.stderr
+    assert "--within '4 nodes" in " ".join(result.stderr.split())
     assert not (tmp_path / "elector").exists()
 
 
-def test_refuse_unsafe_warns_if_the_walks_cannot_run(monkeypatch):
+def test_generate_warns_if_the_walks_cannot_run(monkeypatch):
     monkeypatch.setattr(walks, "has_compiler", lambda: False)
-    assert "C compiler" in list_warnings(api.parse(ELECTION), "my.elect", refuse_unsafe=True)[-1]
+    assert "C compiler" in vet(api.parse(ELECTION), "my.elect", make_plain_run(1)).warnings[-1]

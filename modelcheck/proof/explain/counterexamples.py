@@ -29,6 +29,7 @@ from oneleader.modelcheck.proof.trusted.scope import (
 )
 from oneleader.modelcheck.render.vacuity import describe_reached_elsewhere, describe_unreached
 from oneleader.modelcheck.render.violation import format_violation
+from oneleader.modelcheck.search.models import DERIVED_CHECK
 from oneleader.modelcheck.search.options import EngineOptions, Options, build_default_options, has_own_assumptions
 from oneleader.modelcheck.search.schedule.evidence import Evidence
 from oneleader.modelcheck.search.table import NO_DEAD_CODE
@@ -216,7 +217,7 @@ def derive_check(protocol: Protocol, size: int) -> Check:
         if is_nat(variable.type)
     )
     bounds += tuple(Bound(*place, DERIVED_CHECK_HEADROOM) for place in find_nat_parameters(protocol))
-    return Check("derived", (Row(((size,) * len(protocol.kinds),), bounds, None),))
+    return Check(DERIVED_CHECK, (Row(((size,) * len(protocol.kinds),), bounds, None),))
 
 
 def enlarge_check(protocol: Protocol, check: Check) -> Check:

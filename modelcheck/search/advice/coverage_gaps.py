@@ -6,7 +6,7 @@ raised by one in turn. That excuses a gap if the user has narrowed the check, an
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from itertools import groupby
@@ -20,6 +20,7 @@ from oneleader.modelcheck.native.compilation.build import QUICKLY_COMPILED
 from oneleader.modelcheck.native.errors import NATIVE_ERRORS
 from oneleader.modelcheck.search.advice.iterative_bounds import iter_raisable_bounds
 from oneleader.modelcheck.search.combine import combine_answers
+from oneleader.modelcheck.search.models import DERIVED_CHECK
 from oneleader.modelcheck.search.options import has_own_assumptions
 from oneleader.modelcheck.search.questions import plan_models
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope, plan_walks, spread_assignments
@@ -38,6 +39,10 @@ def judge_coverage(protocol: Protocol, check: Check, verdict: Verdict, options: 
     if not gaps or options.given or verdict.is_interrupted:  # The chosen constants fit only one size.
         return verdict
     is_narrowed = bool(protocol.checks) and not (check in protocol.checks and has_own_assumptions(protocol, options))
+    if (
+        check.name == DERIVED_CHECK and not protocol.checks
+    ):  # Nobody has chosen its size and bounds, so it need not reach everything.
+        return _remove_gaps(verdict, dict.fromkeys(gaps, "with other sizes or bounds, if at all"), {})
     elsewhere: dict[tuple[str, int], str] = {}
     blocking_bounds: dict[tuple[str, int], str] = {}
     run = replace(options.run, cache=NO_CACHE).quiet()
@@ -52,7 +57,13 @@ def judge_coverage(protocol: Protocol, check: Check, verdict: Verdict, options: 
         for row in check.rows:
             _probe_row(protocol, row, brief, gaps - elsewhere.keys(), blocking_bounds)
     if is_narrowed:
-        elsewhere, blocking_bounds = elsewhere | {item: f"with {text}" for item, text in blocking_bounds.items()}, {}
+        return _remove_gaps(verdict, elsewhere | {item: f"with {text}" for item, text in blocking_bounds.items()}, {})
+    return _remove_gaps(verdict, elsewhere, blocking_bounds)
+
+
+def _remove_gaps(
+    verdict: Verdict, elsewhere: Mapping[tuple[str, int], str], blocking_bounds: Mapping[tuple[str, int], str]
+) -> Verdict:
     coverage = replace(
         verdict.coverage,
         missing=tuple(item for item in verdict.coverage.missing if item not in elsewhere),

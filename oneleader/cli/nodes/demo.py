@@ -11,7 +11,7 @@ from pathlib import Path
 from click.exceptions import Exit
 
 from oneleader.cli.nodes.generate import emit
-from oneleader.cli.nodes.preflight import list_warnings, print_warnings
+from oneleader.cli.nodes.preflight import print_warnings, vet_or_exit
 from oneleader.cli.options.nodes import DemoOptions
 from oneleader.cli.output.console import exit_on_error, fail, print_note, read
 from oneleader.cli.output.terminal import unwrap_stream
@@ -50,7 +50,7 @@ def run(request: DemoOptions) -> None:
     given = convert_for_nodes(parse_given_values(protocol, tuple(size or 0 for size in sizes.values()), request.given))
     if given:
         print_note(f"the constants are {describe_given_values(given)} (see --given)")
-    print_warnings(list_warnings(protocol, request.spec or DEFAULT))
+    print_warnings(vet_or_exit(protocol, request.spec or DEFAULT, refuse_unsafe=False).warnings)
     changes = bool(find_founder_variables(protocol))
     tables = {attribute_name(name): values for name, values in convert_for_json(given).items()}
     files = emit(protocol, PACKAGE).files

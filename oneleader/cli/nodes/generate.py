@@ -13,7 +13,7 @@ from oneleader.api.generating import GeneratedPackage, build_package, validate_p
 from oneleader.api.guarantees import check_spec_obligations, describe_node_losses
 from oneleader.cli.nodes import generate_tests
 from oneleader.cli.nodes.deployment import plan_deployment
-from oneleader.cli.nodes.preflight import list_sizes, list_warnings, print_warnings, shrink_check
+from oneleader.cli.nodes.preflight import print_warnings, shrink_check, vet_or_exit
 from oneleader.cli.nodes.unattended import warn_about_requests
 from oneleader.cli.nodes.upgrade_options import VerifiedUpgrade, print_discarded, print_upgrade_advice, verify_upgrade
 from oneleader.cli.options.nodes import BundleOptions, GenerateOptions
@@ -25,12 +25,10 @@ from oneleader.cli.shared.resume import keep_results
 from oneleader.codegen.deployment.files import list_groups
 from oneleader.codegen.python.package import Follows
 from oneleader.codegen.python.wheel import Wheel, wheel_name, wheel_version
-from oneleader.modelcheck.base.run import make_plain_run
-from oneleader.modelcheck.render.conditions import warn_of_timely_findings
-from oneleader.modelcheck.search.random_runs.timely_runs import list_timely_findings
+from oneleader.modelcheck.search.models import list_sizes
 from oneleader.outputs import kinds
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.protocol import Check, Protocol
+from oneleader.spec.protocol import Protocol
 
 EXIT_UNKNOWN = 3
 PROVING_EQUIVALENCE = "proving the generated code equivalent to the spec"
@@ -99,26 +97,17 @@ def vet_spec(protocol: Protocol, request: GenerateOptions | BundleOptions) -> tu
         with exit_on_error():
             startup = [f"{request.spec}: {warning}" for warning in require_buildable(protocol)]
         configured = tuple(_iter_configured_sizes(protocol, request))
-    held: list[Check] = []
     with announce(request, "model-checking the spec briefly", known=[*startup, NOTHING_WRITTEN]):
-        safety = list_warnings(
-            protocol,
-            request.spec,
-            refuse_unsafe=request.refuse_unsafe,
-            configured=configured,
-            on_holds=held.append,
-            jobs=request.jobs,
+        vetting = vet_or_exit(
+            protocol, request.spec, refuse_unsafe=request.refuse_unsafe, deployed=configured, jobs=request.jobs
         )
-    known = [*startup, *safety]
+    known = [*startup, *vetting.warnings]
     with print_if_interrupted([*known, NOTHING_WRITTEN]):
         predecessor = verify_upgrade(request, protocol)
     brief = next(map(shrink_check, protocol.checks), None)
-    is_safe = any(shrink_check(check) == brief for check in held)
     with announce(request, "checking which actions and inputs a recovery needs", known=[*known, NOTHING_WRITTEN]):
-        requests = warn_about_requests(protocol, request.spec, brief, is_safe=is_safe, jobs=request.jobs)
-    with announce(request, "testing recovery with realistic timing", known=[*known, *requests, NOTHING_WRITTEN]):
-        stalls = warn_of_timely_findings(list_timely_findings(protocol, make_plain_run(request.jobs)))
-    return [*startup, *requests, *(f"{request.spec}: {stall}" for stall in stalls), *safety], predecessor
+        requests = warn_about_requests(protocol, request.spec, brief, is_safe=vetting.is_safe, jobs=request.jobs)
+    return [*startup, *requests, *vetting.warnings], predecessor
 
 
 def _iter_configured_sizes(protocol: Protocol, request: GenerateOptions | BundleOptions) -> Iterator[tuple[int, ...]]:

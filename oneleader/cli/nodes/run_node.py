@@ -14,6 +14,7 @@ from pathlib import Path
 
 from oneleader import runtime
 from oneleader.cli.nodes.generate import emit
+from oneleader.cli.nodes.preflight import print_warnings, vet_or_exit
 from oneleader.cli.options.nodes import RunOptions
 from oneleader.cli.output.console import exit_on_error, fail, name_flag, read
 from oneleader.codegen.python.expressions import UnsupportedConstructError
@@ -76,7 +77,7 @@ def run_node(request: RunOptions) -> None:
         Path(request.config).stat()  # fail early, because generating a node is slow
     environment = read_environment()  # before a solver or a compiler can add to it
     protocol = read(request.spec or list_builtin_specs()[DEFAULT])
-    directory = get_cached_package(protocol)
+    directory = get_cached_package(protocol, request.spec or DEFAULT, refuse_unsafe=request.refuse_unsafe)
     options = [
         *(("--node", request.node) if request.node is not None else ()),
         *(("--grace", request.grace) if request.grace is not None else ()),
@@ -95,19 +96,21 @@ def _serves_http(config: Path) -> bool:
         return False
 
 
-def get_cached_package(protocol: Protocol) -> Path:
+def get_cached_package(protocol: Protocol, spec: Path | str, *, refuse_unsafe: bool = True) -> Path:
     """Return the cache directory that holds the protocol's package.
 
-    The package is generated and proved on first use, and again whenever its contents would change. It is not
-    evicted while this process, or the node that replaces it, is running.
+    The spec is checked, and the package generated and proved, on first use and whenever its contents would change.
+    It is not evicted while this process, or the node that replaces it, is running.
     """
     with exit_on_error("the cache"):
         cache = writable_cache() / "nodes"
         cache.mkdir(exist_ok=True)
-        directory = cache / f"{protocol.name}-{_hash_package(protocol)}"
+        directory = cache / f"{protocol.name}-{_hash_package(protocol)}{'' if refuse_unsafe else '-unchecked'}"
         if _pin_package(directory):
             return directory
         print(f"oneleader: generating and verifying the node for {protocol.title} (first run only)", file=sys.stderr)
+        if refuse_unsafe:
+            print_warnings(vet_or_exit(protocol, spec).warnings)
         staging = Path(tempfile.mkdtemp(prefix=".new-", dir=cache))
         try:
             for name, text in emit(protocol, PACKAGE).files.items():
@@ -152,9 +155,10 @@ def _evict_packages(cache: Path) -> None:
 
 
 def _hash_package(protocol: Protocol) -> str:
-    """Hash the contents of the package. Generating them is fast compared with proving them."""
+    """Hash the spec and the contents of the package. Generating them is fast compared with proving them."""
     try:
         modules = [*generate_package(protocol, ".runtime"), *vendor_runtime(Path(runtime.__file__).parent, PACKAGE)]
     except UnsupportedConstructError:  # reported later, when the package is built
         return "none"
-    return hashlib.sha256("\0".join(f"{module.name}\0{module.text}" for module in modules).encode()).hexdigest()[:32]
+    texts = (protocol.source.sha256, *(f"{module.name}\0{module.text}" for module in modules))
+    return hashlib.sha256("\0".join(texts).encode()).hexdigest()[:32]

@@ -6,8 +6,8 @@ COMMON, OTHER = "Common options", "Other options"
 COMMON_FLAGS = {
     "check": "--check --nodes --within --property --find --verbose",
     "prove": "--nodes --out --invariant --verbose",
-    "generate": "--out --refuse-unsafe --with-deployment --with-tests",
-    "bundle": "--out --version --refuse-unsafe --with-deployment",
+    "generate": "--out --with-deployment --with-tests",
+    "bundle": "--out --version --with-deployment",
     "compare": "--nodes --zones --given --verbose",
     "report": "--out --config --baseline --check",
     "simulate": "--nodes --runs --seconds --seed",

@@ -77,7 +77,7 @@ def test_short_timer_does_not_excuse_a_slow_heartbeat():
     ids=["heartbeat", "promise", "choice"],
 )
 def test_refusal_precedes_every_search(tmp_path, monkeypatch, command, old, new, location):
-    monkeypatch.delattr(generate, "list_warnings")
+    monkeypatch.delattr(generate, "vet_or_exit")
     (tmp_path / "my.elect").write_text(edit_production(old, new))
     done = run_cli(command, str(tmp_path / "my.elect"), "--out", str(tmp_path / "elector"))
     assert done.returncode == 2
@@ -115,7 +115,7 @@ def test_recovery_that_is_proved_without_inputs_needs_no_search(monkeypatch):
 
 def test_false_invariant_does_not_hide_a_needed_input(tmp_path):
     (tmp_path / "my.elect").write_text(SPOILED)
-    done = run_cli("generate", "my.elect", "--out", "elector", cwd=tmp_path)
+    done = run_cli("generate", "my.elect", "--out", "elector", "--allow-unsafe", cwd=tmp_path)
     assert "`repair`" in done.stderr
 
 

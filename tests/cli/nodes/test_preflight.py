@@ -1,10 +1,12 @@
-"""The warnings about a spec that are printed before nodes are generated from it."""
+"""The check of a spec before nodes are generated from it."""
 
 from __future__ import annotations
 
 import pytest
 
-from oneleader.cli.nodes.preflight import list_warnings
+from oneleader import api
+from oneleader.cli.nodes.preflight import vet_or_exit
+from oneleader.modelcheck.base import budgets
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.source import Source
 from oneleader.spec.template import new_spec
@@ -18,6 +20,10 @@ pytestmark = pytest.mark.slow
 BROKEN = ROOT / "spec" / "broken"
 
 
+def list_warnings(protocol, spec, refuse_unsafe=True):
+    return list(vet_or_exit(protocol, spec, refuse_unsafe=refuse_unsafe).warnings)
+
+
 @needs_compiler
 @pytest.mark.parametrize("name", ["production", "raft", "lease"])
 def test_preflight_has_no_warnings_for_deployable_specs(name: str) -> None:
@@ -28,7 +34,7 @@ def test_preflight_has_no_warnings_for_deployable_specs(name: str) -> None:
 @needs_compiler
 def test_preflight_warns_about_violated_spec() -> None:
     protocol, _ = load(BROKEN / "vote_forgotten.elect")
-    refuted = list_warnings(protocol, "vote_forgotten")[-1]
+    refuted = list_warnings(protocol, "vote_forgotten", refuse_unsafe=False)[-1]
     assert refuted.startswith("vote_forgotten is violated (one_leader_per_token fails after 7 steps with 3 nodes)")
     assert "`oneleader check vote_forgotten`" in refuted
 
@@ -59,20 +65,52 @@ leader if leads with token 1
 
 
 @pytest.mark.parametrize("command", ["generate", "bundle"])
-def test_output_for_unsafe_spec_ends_with_the_violation(command, tmp_path):
+def test_output_for_allowed_unsafe_spec_ends_with_the_violation(command, tmp_path):
     (tmp_path / "mine.elect").write_text(f"{UNSAFE_WITH_TWO_NODES}check quick: 2 nodes\n")
-    result = run_cli(command, "mine.elect", "--out", "elector", cwd=tmp_path)
+    result = run_cli(command, "mine.elect", "--out", "elector", "--allow-unsafe", cwd=tmp_path)
     assert result.returncode == 0
     assert "generated from mine.elect" in result.stdout
     assert "mine.elect is violated (one_leader_per_token" in result.stderr.splitlines()[-1]
 
 
 @pytest.mark.parametrize("command", ["generate", "bundle"])
-@pytest.mark.parametrize(("checks", "status"), [("check quick: 1 node\ncheck full: 2 nodes\n", 1), ("", 2)])
-def test_refuse_unsafe_writes_nothing(command, checks, status, tmp_path):
+@pytest.mark.parametrize("checks", ["check quick: 1 node\ncheck full: 2 nodes\n", ""], ids=["later-check", "no-check"])
+def test_violation_writes_nothing(command, checks, tmp_path):
     (tmp_path / "mine.elect").write_text(UNSAFE_WITH_TWO_NODES + checks)
-    result = run_cli(command, "mine.elect", "--out", "elector", "--refuse-unsafe", cwd=tmp_path)
-    assert result.returncode == status
+    assert run_cli(command, "mine.elect", "--out", "elector", cwd=tmp_path).returncode == 1
+    assert not (tmp_path / "elector").exists()
+
+
+FRAGILE = """protocol fragile
+process node:
+    has_asked: bool = false
+    durable asked: int 0..2 = 0
+    is_answered: bool = false
+message ask()
+action begin if not has_asked and asked < 2:
+    has_asked := true
+    asked := asked + 1
+    broadcast ask()
+on ask() from other: is_answered := true
+"""
+ONCE, ANSWERED = "safety once: asked < 2\n", "recovers answered: exists n in node: n.is_answered\n"
+
+
+@pytest.mark.parametrize(
+    ("text", "violated"),
+    [
+        (f"network: loss\nfaults: none\n{ONCE}check quick: 2 nodes\n", "once"),
+        (f"network: loss\nfaults: restart\n{ONCE}check quick: 2 nodes, without restart\n", "once"),
+        (f"network: reliable\n{ANSWERED}check quick: 2 nodes\n", "answered"),
+    ],
+    ids=["restart", "excluded-restart", "loss"],
+)
+def test_generate_adds_the_faults_of_real_nodes(text, violated, tmp_path):
+    protocol = api.parse(FRAGILE + text)
+    assert api.check(protocol)
+    with pytest.raises(api.UnsafeSpecError) as refusal:
+        api.generate(protocol, tmp_path / "elector")
+    assert refusal.value.counterexample.violated_property == violated
     assert not (tmp_path / "elector").exists()
 
 
@@ -81,16 +119,16 @@ def replace_checks(checks):
     return spec[: spec.index("check quick")] + checks
 
 
-def test_refuse_unsafe_refuses_a_check_that_cannot_run(tmp_path):
+def test_generate_refuses_a_check_that_cannot_run(tmp_path):
     (tmp_path / "mine.elect").write_text(replace_checks("check unbounded: 3 nodes\n"))
-    result = run_cli("generate", "mine.elect", "--out", "elector", "--refuse-unsafe", cwd=tmp_path)
+    result = run_cli("generate", "mine.elect", "--out", "elector", cwd=tmp_path)
     assert result.returncode == 2
-    assert "--refuse-unsafe" in result.stderr
+    assert "oneleader check mine.elect" in result.stderr
     assert not (tmp_path / "elector").exists()
 
 
-def test_refuse_unsafe_names_a_check_that_did_not_finish(monkeypatch):
-    monkeypatch.setattr("oneleader.cli.nodes.preflight.GENERATION_CHECK_SECONDS", 0.01)
+def test_check_that_did_not_finish_only_warns(monkeypatch):
+    monkeypatch.setattr(budgets, "GENERATION_CHECK_SECONDS", 0.01)
     protocol, _ = check(Source("mine.elect", replace_checks("check huge: 5 nodes, term <= 9\n")))
     (warning,) = list_warnings(protocol, "mine.elect", refuse_unsafe=True)
-    assert "--check huge" in warning
+    assert "`oneleader check mine.elect`" in warning

@@ -59,12 +59,12 @@ def test_run_evicts_oldest_nodes_unless_they_are_running(tmp_path: Path, monkeyp
     monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path))
     monkeypatch.setattr(command, "emit", lambda *_: GeneratedPackage({"__init__.py": ""}, "", "", 0.0))
     monkeypatch.setattr(command, "MAX_CACHED_PACKAGES", 2)
-    running = command.get_cached_package(api.load("raft"))
+    running = command.get_cached_package(api.load("raft"), "raft")
     old, recent = tmp_path / "nodes" / "old", tmp_path / "nodes" / "recent"
     for seconds, directory in enumerate((running, old, recent)):
         (directory / "elector").mkdir(parents=True, exist_ok=True)
         os.utime(directory, (seconds, seconds))
-    new = command.get_cached_package(api.load("prevote"))
+    new = command.get_cached_package(api.load("prevote"), "prevote")
     assert set((tmp_path / "nodes").iterdir()) == {running, recent, new}
 
 
@@ -78,7 +78,7 @@ def test_run_without_command_starts_sidecar(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     became: list[tuple[str, ...]] = []
-    monkeypatch.setattr(command, "get_cached_package", lambda _: tmp_path)
+    monkeypatch.setattr(command, "get_cached_package", lambda *_, **__: tmp_path)
     monkeypatch.setattr(os, "execve", lambda _, line, __: became.append(line))
     config = tmp_path / "node.toml"
     config.write_text('http = "127.0.0.1:8101"\n')
@@ -98,7 +98,7 @@ def test_run_without_command_starts_sidecar(
 def test_run_reports_missing_config_before_generating(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(command, "get_cached_package", lambda _: pytest.fail("a node is made"))
+    monkeypatch.setattr(command, "get_cached_package", lambda *_, **__: pytest.fail("a node is made"))
     with pytest.raises(Exit) as ended:
         command.run_node(RunOptions(Path("missing.toml"), ("./work",)))
     assert ended.value.exit_code == 2
@@ -109,7 +109,7 @@ def test_run_reports_missing_config_before_generating(
 def test_run_rejects_a_directory_before_generating(
     config: str, advice: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(command, "get_cached_package", lambda _: pytest.fail("a node is generated"))
+    monkeypatch.setattr(command, "get_cached_package", lambda *_, **__: pytest.fail("a node is generated"))
     with pytest.raises(Exit) as ended:
         command.run_node(RunOptions(config, ("./work",)))
     assert ended.value.exit_code == 2

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from oneleader.addons.fault_injection.counterexample import find_split_brain_order
-from oneleader.cli.nodes.preflight import list_warnings
+from oneleader.cli.nodes.preflight import vet_or_exit
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Limits, Progress, Status
 from oneleader.modelcheck.native.bindings.engine import NativeSearch, build_explorer
@@ -19,7 +19,6 @@ from oneleader.modelcheck.render.report import format_exploration
 from oneleader.modelcheck.search.safety import exploration
 from oneleader.modelcheck.search.safety.python_engine import PythonSearch
 from oneleader.modelcheck.search.schedule import checks
-from oneleader.modelcheck.search.schedule.tasks import WalkFindings
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.typecheck import load
@@ -47,7 +46,7 @@ def test_ctrl_c_before_search_gives_unknown(pressed_before_each_search: None) ->
 
 def test_ctrl_c_in_preflight_check_propagates(pressed_before_each_search: None) -> None:
     with pytest.raises(KeyboardInterrupt):
-        list_warnings(load(list_builtin_specs()["raft"])[0], "raft")
+        vet_or_exit(load(list_builtin_specs()["vote_forgotten"])[0], "vote_forgotten")
 
 
 def test_ctrl_c_in_split_brain_search_propagates(pressed_before_each_search: None) -> None:
@@ -55,10 +54,7 @@ def test_ctrl_c_in_split_brain_search_propagates(pressed_before_each_search: Non
         find_split_brain_order(15, 2, 60)
 
 
-def test_ctrl_c_in_upgrade_check_aborts_generate(
-    pressed_before_each_search: None, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
-) -> None:
-    monkeypatch.setattr("oneleader.cli.nodes.preflight._search", lambda *_, **__: ([], WalkFindings()))
+def test_ctrl_c_in_upgrade_check_aborts_generate(pressed_before_each_search: None, tmp_path: Path) -> None:
     done = run_cli("generate", "prevote", "--upgrades", "raft", "--out", str(tmp_path / "elector"))
     assert (done.returncode, list(tmp_path.iterdir())) == (3, [])
     assert done.stderr.endswith("oneleader: nothing was written: the upgrade check was interrupted\n")

@@ -13,7 +13,6 @@ from unittest.mock import patch
 import pytest
 
 from oneleader import api
-from oneleader.cli.nodes.preflight import list_warnings
 from oneleader.cli.nodes.unattended import warn_about_requests
 from oneleader.modelcheck.base import earlier_runs
 from oneleader.modelcheck.base.run import DEFAULT_RUN
@@ -76,6 +75,8 @@ on vote() from voter:
     votes := votes + {voter}
 
 leader if quorum(votes) with token 1
+
+faults: restart
 
 check quick: 3 nodes
 """
@@ -250,18 +251,17 @@ def test_later_command_does_not_repeat_the_search_of_check(searches, tmp_path, c
     assert [other.caps for other in searches if other.sizes == model.sizes] == [model.caps]
 
 
-def test_check_takes_safety_from_generate_but_still_checks_liveness(searches):
-    protocol = parse(SPEC.replace("n in node: n.ready", "n in node: not n.ready"))
-    assert list_warnings(protocol, "spec") == []
-    assert checks.recall_check(protocol, protocol.checks[0], build_default_options(ScheduleProver())) is None
-    assert (api.check(protocol).counterexample.violated_property, len(searches)) == ("all_get_ready", 1)
+def test_check_does_not_repeat_the_search_of_generate(searches, tmp_path):
+    (tmp_path / "vote.elect").write_text(ELECTION)
+    assert run_cli("generate", "vote.elect", "--out", "package", cwd=tmp_path).returncode == 0
+    assert (run_cli("check", "vote.elect", cwd=tmp_path).returncode, len(searches)) == (0, 1)
 
 
-def test_generate_still_warns_about_an_edit_after_check(searches, tmp_path):
+def test_generate_still_refuses_an_edit_after_check(searches, tmp_path):
     (tmp_path / "vote.elect").write_text(ELECTION)
     assert run_cli("check", "vote.elect", cwd=tmp_path).returncode == 0
     (tmp_path / "vote.elect").write_text(ELECTION.replace(" if not has_voted", ""))
-    assert run_cli("generate", "vote.elect", "--out", "package", "--refuse-unsafe", cwd=tmp_path).returncode == 1
+    assert run_cli("generate", "vote.elect", "--out", "package", cwd=tmp_path).returncode == 1
 
 
 def test_generate_takes_the_needed_inputs_from_check(searches):

@@ -111,7 +111,8 @@ def test_stale_leader_write_is_rejected_and_logged(server: Path, tmp_path: Path)
 @pytest.mark.external("postgresql")
 def test_paused_leader_cannot_write_after_its_successor(server: Path, tmp_path: Path) -> None:
     """With sidecars that elect by the spec's own lock service. A host is its sidecar, its proxy, and psql."""
-    get_cached_package(load(list_builtin_specs()["lease"])[0])  # Otherwise each sidecar would generate and verify it.
+    # Otherwise each sidecar would generate and verify it.
+    get_cached_package(load(list_builtin_specs()["lease"])[0], "lease")
     direct = Writer(server)
     direct.ask(f"{TABLE}; TRUNCATE written")
     direct.ask(build_fence_sql(["written"], "hosts").rstrip(";\n"))
