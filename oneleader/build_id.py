@@ -42,7 +42,7 @@ def build_id() -> str:
 
 
 def describe_build(version: str = __version__) -> str:
-    """Return the version and the build, for example `0.2.0 (build 1a2b3c4d5e6f)`."""
+    """Return the version and the build, for example `1.2.3 (build 1a2b3c4d5e6f)`."""
     return f"{version} (build {build_id()})"
 
 

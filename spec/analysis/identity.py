@@ -87,7 +87,7 @@ COMPATIBLE: Final[Mapping[str, str]] = {
     "1:5c38e75ae1d4b8e066efed2a56cae31e3836a3c0c3bdae83616fe3c7ee225d5e": (
         "1:152050f7ba683b66cd2a1f06c4b94c03b3898f839ae8a899b3d58c8771fff72d"
     ),
-    # members, as in 0.2.0
+    # members, in its former text
     "1:dd6e6078a0653eb03c5b12479cc14b1fd6eca0a8dc3fbfd3ccfa132e28f26a9e": (
         "1:152050f7ba683b66cd2a1f06c4b94c03b3898f839ae8a899b3d58c8771fff72d"
     ),
@@ -103,7 +103,7 @@ COMPATIBLE: Final[Mapping[str, str]] = {
     "1:c102cf9a59747761844b711707b087f1f13d41d902445e096d038bb6b9843e39": (
         "1:ae907bcd956b3ae760385c2445f4ced5262012b78968eb1548e627ced61a726d"
     ),
-    # production_members, as in 0.2.0
+    # production_members, in its former text
     "1:69e7a4b6273d5ab670f36ee02f653de9e724f5cb5a3a1027ec525c037b591b39": (
         "1:ae907bcd956b3ae760385c2445f4ced5262012b78968eb1548e627ced61a726d"
     ),

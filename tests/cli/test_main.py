@@ -1,4 +1,4 @@
-"""The command line itself: its help, shipped specs by name, completion, and what the first release had."""
+"""The command line itself: its help, shipped specs by name, and completion."""
 
 from __future__ import annotations
 

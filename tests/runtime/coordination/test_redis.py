@@ -23,7 +23,7 @@ from tests.runtime.transport.certificates import authority
 
 LEASE = 2.0
 RIGHTS = ["~orders", "&orders", "+eval", "+time", "+hmget", "+hset", "+publish", "+subscribe", "+info", "+config|get"]
-"""What release 0.2.0 documented that a user needs, which must remain enough."""
+"""The smallest set of commands that an ACL has to allow."""
 
 
 class ForgetfulServer(RedisServer):

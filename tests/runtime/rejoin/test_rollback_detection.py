@@ -101,7 +101,7 @@ def test_backup_that_has_outgrown_the_original_is_rejected(restarts_before_backu
 
 
 @pytest.mark.parametrize("runs_alone", [1, MAX_HISTORY_RUNS + 1])
-@pytest.mark.parametrize("drops_history", [False, True], ids=["current", "written-by-0.6.0"])
+@pytest.mark.parametrize("drops_history", [False, True], ids=["current", "without a history"])
 def test_state_that_was_written_without_peers_is_accepted(runs_alone, drops_history):
     other = Node(TWO)
     node = Node(ONE).meets(other).votes()
