@@ -132,6 +132,8 @@ class Cluster:
         if member.disk.is_deleted:  # A failed process that has the last copy does not exit.
             return
         self.kill(name)
+        if member.disk.sync_failure is not None:  # A node writes its state file when it opens it.
+            return
         member.disk.cut = None
         member.starts += 1
         if member.loop.is_paused:

@@ -69,7 +69,8 @@ BREAKS = {
 @pytest.mark.parametrize("path", [path for path in BROKEN if path.stem in BREAKS], ids=lambda path: path.stem)
 def test_broken_protocol_yields_short_counterexample(path: Path) -> None:
     protocol = protocol_at(path)
-    of = world(protocol)
+    # The limits on the length are for a fast, working disk.
+    of = world(protocol, faults=tuple(word for word in world(protocol).faults if word not in ("slow", "sync")))
     with load_processes(protocol, texts_of(protocol)) as processes:
         one = next(one for one in runs(protocol, processes, of, range(1, 120)) if one.problem is not None)
         assert isinstance(one.problem, PropertyViolatedError)
