@@ -25,7 +25,12 @@ from oneleader.modelcheck.liveness.results import (
 )
 from oneleader.modelcheck.liveness.searches.growing_links import search_with_growing_links
 from oneleader.modelcheck.liveness.searches.larger_arguments import allow_for_larger_arguments
-from oneleader.modelcheck.liveness.searches.recovers import RecoveryProver, check_recovers, try_proof
+from oneleader.modelcheck.liveness.searches.recovers import (
+    RecoveryProver,
+    check_recovers,
+    reject_lost_messages,
+    try_proof,
+)
 from oneleader.modelcheck.native.bindings.checkpoint import SUFFIX
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.source_check.pending import wait_for_checks
@@ -207,7 +212,7 @@ def _check_property(
 
         return check_stays(model, claim, limits, reductions, native=native, may_abstract=may_abstract)
     search = partial(check_recovers, model, claim, reductions=reductions, native=native, may_reduce=may_reduce)
-    result = search(replace(limits, max_graph_states=budget))
+    result = reject_lost_messages(search(replace(limits, max_graph_states=budget)))
     lacks_run = result.ignores_messages and any(need.is_certain and not need.run for need in result.needs)
     if result.stopped is not Status.DEPTH and not lacks_run:
         return result
@@ -215,7 +220,7 @@ def _check_property(
 
     if lacks_run:
         return add_sampled_runs(model, result, limits.run)
-    return sample_recovers(model, claim, limits.run) or search(limits)
+    return reject_lost_messages(sample_recovers(model, claim, limits.run) or search(limits))
 
 
 def _check_every_run(

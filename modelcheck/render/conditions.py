@@ -92,8 +92,6 @@ def qualify(text: str, verdict: Verdict) -> str:
 
 def describe_risk(need: Need, *, has_deadline: bool) -> str:
     """Say what can happen if a certain need is not met."""
-    if not need.inputs:
-        return "losing them can leave a dead end"
     return f"otherwise a run can {'miss the deadline' if has_deadline else 'reach a dead end'}"
 
 

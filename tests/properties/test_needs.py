@@ -11,12 +11,19 @@ from hypothesis import strategies as st
 
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.models.model_preparation import prepare_model, remove_inputs
-from oneleader.modelcheck.liveness.models.needs import OLD_MESSAGES, Aids, Attempt, find_needs, list_inputs
+from oneleader.modelcheck.liveness.models.needs import (
+    OLD_MESSAGES,
+    Aids,
+    Attempt,
+    find_needs,
+    list_inputs,
+    may_lose_old_messages,
+)
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.liveness.models.recovers_model import build_recovers_model
 from oneleader.modelcheck.liveness.models.survivors import list_crash_groups
 from oneleader.modelcheck.liveness.reference import recovers as reference
-from oneleader.modelcheck.liveness.searches.recovers import check_recovers, may_lose_old_messages
+from oneleader.modelcheck.liveness.searches.recovers import check_recovers
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import Property
 from tests.compiler import needs_compiler

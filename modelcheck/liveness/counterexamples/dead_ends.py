@@ -134,6 +134,17 @@ def doubt_dead_end(result: RecoversResult, gone: Sequence[Name], bounds: tuple[s
     return replace(result, reason=Reason.LARGER_ARGUMENTS, bounds=bounds, trace=trace, blocked_run=run)
 
 
+def trace_lost_messages(
+    model: Model, prepared: Model, taken: Sequence[Successor], seed: State, gone: Sequence[Name], phase: Phase
+) -> Trace | None:
+    """Return the run to a seed that is stuck without its messages, unless an argument beyond the bounds may free it."""
+    if not DeadEndCheck(prepared, phase).confirm(seed, gone):
+        return None
+    (claim,) = prepared.protocol.properties
+    violation = describe_dead_end(model, claim, gone, 0, True, (), loses_messages=True)
+    return replace(replay_in_checked_model(model, taken), violation=violation)
+
+
 def describe_unaided_run(
     model: Model, taken: Sequence[Successor], gone: Sequence[Name], withheld: Aids
 ) -> tuple[str, ...]:

@@ -37,6 +37,7 @@ from oneleader.modelcheck.liveness.models.crashed_counters import (
     normalize_crashed_counters,
 )
 from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state, list_subjects, prepare_model
+from oneleader.modelcheck.liveness.models.needs import may_lose_old_messages
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.liveness.models.recovers_model import (
     MAX_EXTRA_CAPACITY,
@@ -122,6 +123,18 @@ def confirm_dead_end(
         raise InvalidCounterexampleError(
             f"the trace has a cycle, but a counterexample to `{claim.name}` ends in a single state"
         )
+    try:
+        return _confirm_dead_end(trace, claim, max_states, groups, loses_messages=False)
+    except InvalidCounterexampleError:
+        if not may_lose_old_messages(trace.model):
+            raise
+    # A monotonic set has no step that loses a message, so a trace cannot show that.
+    return _confirm_dead_end(trace, claim, max_states, groups, loses_messages=True)
+
+
+def _confirm_dead_end(
+    trace: Trace, claim: Property, max_states: int, groups: Sequence[tuple[Name, ...]], *, loses_messages: bool
+) -> Violation:
     model = trace.model
     all_groups, phase = list_crash_groups(model, claim)
     reasons: list[str] = []
@@ -133,6 +146,7 @@ def confirm_dead_end(
     for raised, extra_capacity in attempts:
         prepared = build_recovers_model(model, claim, raised, extra_capacity)
         last = _follow_trace(reference.with_faulty_phase_bounds(prepared), trace)[-1]
+        last = last._replace(packets=frozenset()) if loses_messages else last
         reasons = reasons if extra_capacity else []
         too_large, is_blocked = None, False
         for gone in groups or all_groups:
@@ -146,7 +160,9 @@ def confirm_dead_end(
                 continue
             if not reason:
                 if check.confirm(seed, gone):
-                    return describe_dead_end(trace.model, claim, gone, size, True, bounds)
+                    return describe_dead_end(
+                        trace.model, claim, gone, size, True, bounds, loses_messages=loses_messages
+                    )
                 doubts = check.argument_bounds
                 continue
             if not extra_capacity and not is_blocked:

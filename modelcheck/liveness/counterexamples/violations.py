@@ -131,13 +131,21 @@ def describe_lost_condition(model: Model, claim: Property, rest: int) -> Violati
 
 
 def describe_dead_end(
-    model: Model, claim: Property, gone: Sequence[Name], state_count: int, is_dead_end: bool, bounds: Sequence[str]
+    model: Model,
+    claim: Property,
+    gone: Sequence[Name],
+    state_count: int,
+    is_dead_end: bool,
+    bounds: Sequence[str],
+    *,
+    loses_messages: bool = False,
 ) -> Violation:
     """Describe why the goal was not reached from the last state of a trace."""
+    loss = ["the network now loses every message that is still on its way"] if loses_messages else []
     return Violation(
         claim.name,
         quote(model.protocol, claim.expression),
-        tuple(_describe_dead_end(claim, gone, state_count, is_dead_end, bounds)),
+        (*loss, *_describe_dead_end(claim, gone, state_count, is_dead_end, bounds)),
         lasting=LastingFaults(tuple(gone)),
     )
 

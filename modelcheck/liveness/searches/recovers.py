@@ -12,15 +12,15 @@ A message in a monotonic set disables no step. If the goal can be reached from e
 states without any message, it can therefore be reached from every state. A large model tries that first.
 
 The application may call any input until faults stop, and afterwards those that the property does not exclude. If the
-property holds, further searches withhold inputs and old messages, and the result names what it needs.
-See `modelcheck.liveness.models.needs`.
+property holds, further searches withhold inputs and old messages, and the result names what it needs. If it needs old
+messages alone, `reject_lost_messages` makes it a dead end. See `modelcheck.liveness.models.needs`.
 """
 
 from __future__ import annotations
 
 import time
 import typing
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -41,6 +41,7 @@ from oneleader.modelcheck.liveness.counterexamples.dead_ends import (
     explain_blocked_run,
     replay_in_checked_model,
     sample_evenly,
+    trace_lost_messages,
 )
 from oneleader.modelcheck.liveness.counterexamples.escapes import find_escape
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_dead_end
@@ -55,12 +56,14 @@ from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bo
 from oneleader.modelcheck.liveness.models.needs import (
     NO_AIDS,
     OLD_MESSAGES,
+    ONLY_OLD_MESSAGES,
     Aids,
     Attempt,
     Explanation,
     Need,
     find_needs,
     list_inputs,
+    may_lose_old_messages,
 )
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.liveness.models.recovers_model import (
@@ -78,7 +81,6 @@ from oneleader.modelcheck.native.bindings.trace_reconstruction import follow_pat
 from oneleader.modelcheck.native.compilation.build import CompilationError
 from oneleader.modelcheck.native.partial_order.local_states import list_states_without_messages
 from oneleader.modelcheck.semantics.model import Model, State, StepKind, Successor
-from oneleader.spec.environment import LOSSES
 from oneleader.spec.protocol import Property
 
 FIRST_STAGE_STATES, STAGE_GROWTH = 25_000, 4
@@ -159,7 +161,7 @@ def check_recovers(
             # Sampling could miss the states that are in doubt, so they get a larger budget.
             task = replace(task, limits=replace(limits, max_graph_states=STAGE_GROWTH * limits.max_graph_states))
             outcome = search(more)
-        elif has_uncertain_need(outcome):
+        elif has_uncertain_need(outcome) and not reject_lost_messages(outcome).is_violated:
             memory_bytes = min(limits.memory_bytes or REFINEMENT_BYTES, REFINEMENT_BYTES)
             task = replace(task, limits=replace(task.limits, memory_bytes=memory_bytes))
             retry = search(more)
@@ -176,6 +178,12 @@ def check_recovers(
         retry = search(more, outcome.extra_capacity)
         outcome = retry if retry.holds or retry.stopped is Status.CANCELLED else outcome
     return task.finish(outcome)
+
+
+def reject_lost_messages(result: RecoversResult) -> RecoversResult:
+    """Turn a result into a violation if the goal is known to need a message that the network may have lost."""
+    trace = next((need.dead_end for need in result.needs if need.dead_end is not None), None)
+    return result if trace is None else replace(result, reason=Reason.DEAD_END, failing_states=1, trace=trace, needs=())
 
 
 def _find_needed_capacity(model: Model, result: RecoversResult) -> int:
@@ -198,12 +206,6 @@ def _find_needed_headroom(model: Model, claim: Property, result: RecoversResult)
         return 0
     # The run need not start at the bound, so allow for the worst case that it does.
     return max(needed.values())
-
-
-def may_lose_old_messages(model: Model) -> bool:
-    """Return whether the network may lose a message that the model nevertheless keeps deliverable forever."""
-    is_lossy = model.network.loss or any(fault.kind in LOSSES for fault in model.faults)
-    return model.network.is_growing_set and is_lossy
 
 
 def list_aids(model: Model, claim: Property) -> Aids:
@@ -367,6 +369,9 @@ def _search_without(task: LivenessTask[RecoversResult], reached: Graph, withheld
         if dead_end is None:
             return Attempt(None)
         run, (seed, _) = builder.describe_run(dead_end) if has_runs else (), builder.read_seed(dead_end)
+        if has_runs and withheld == ONLY_OLD_MESSAGES:
+            trace = trace_lost_messages(task.model, compiled.model, *builder.follow_to_seed(dead_end), phase)
+            return Attempt(None) if trace is None else Attempt(False, lambda: (run, ()), trace)
 
     def explain() -> Explanation:
         if not has_runs and (shallow := _find_shallow_dead_end(task, compiled, withheld)) is not None:
@@ -399,9 +404,8 @@ def _check_with_reference(
     count = len(recoverable) + len(failing) + len(blocked)
     result = replace(task.blank, start_states=count, states=count)
     if not failing and not blocked:
-        needs = find_needs(
-            list_aids(prepared, claim), partial(_try_with_reference, prepared, recoverable, phase, on_visit)
-        )
+        attempt = partial(_try_with_reference, task.model, prepared, recoverable, on_visit)
+        needs = find_needs(list_aids(prepared, claim), attempt)
         return replace(result, reason=Reason.RECOVERABLE, needs=needs)
     parents = reference.find_reachable_states(prepared)
     seeds = [
@@ -423,12 +427,7 @@ def _check_with_reference(
                 origin, gone, seed = candidate
                 failing, blocked, is_doubtful = {seed}, blocked - {seed}, False
                 break
-    path = [origin]
-    while (parent := parents[path[-1]]) is not None:
-        path.append(parent)
-    taken, _ = follow_path(
-        reference.with_faulty_phase_bounds(prepared), [partial(eq, state) for state in reversed(path)]
-    )
+    taken = _follow_parents(prepared, parents, origin)
     list_steps = partial(reference.iter_stable_steps, prepared, phase=phase)
     successors, at_bound = reference.explore_from([seed], list_steps)
     bounds = tuple(sorted(reference.find_blocking_bounds(at_bound, list_steps)))
@@ -446,11 +445,20 @@ def _check_with_reference(
     return doubt_dead_end(result, gone, check.argument_bounds) if is_doubtful else result
 
 
+def _follow_parents(prepared: Model, parents: Mapping[State, State | None], last: State) -> Sequence[Successor]:
+    path = [last]
+    while (parent := parents[path[-1]]) is not None:
+        path.append(parent)
+    matchers = [partial(eq, state) for state in reversed(path)]
+    return follow_path(reference.with_faulty_phase_bounds(prepared), matchers)[0]
+
+
 def _try_with_reference(
-    prepared: Model, seeds: set[State], phase: Phase, on_visit: reference.VisitCallback, withheld: Aids
+    model: Model, prepared: Model, seeds: set[State], on_visit: reference.VisitCallback, withheld: Aids
 ) -> Attempt:
     """Repeat a successful search of the reference semantics without some aids."""
     (claim,) = prepared.protocol.properties
+    groups, phase = list_crash_groups(model, claim)
     if OLD_MESSAGES in withheld:
         seeds = {seed._replace(packets=frozenset()) for seed in seeds}
 
@@ -472,11 +480,22 @@ def _try_with_reference(
     def explain(dead_end: State) -> Explanation:
         return (), find_escape(prepared, dead_end, phase, withheld - {OLD_MESSAGES})
 
+    def conclude(dead_ends: set[State]) -> Attempt:
+        if withheld != ONLY_OLD_MESSAGES:
+            return Attempt(False, partial(explain, min(dead_ends, key=repr)))
+        parents = reference.find_reachable_states(prepared)
+        begin = partial(reference.begin_stable_phase, prepared, claim, phase=phase)
+        starts = ((last, gone, begin(last._replace(packets=frozenset()), gone)) for last in parents for gone in groups)
+        origin, gone, seed = next(start for start in starts if start[2] in dead_ends)
+        assert seed is not None
+        trace = trace_lost_messages(model, prepared, _follow_parents(prepared, parents, origin), seed, gone, phase)
+        return Attempt(None) if trace is None else Attempt(False, dead_end=trace)
+
     if dead_ends := stuck - reference.find_ancestors(successors, cut):
-        return Attempt(False, partial(explain, min(dead_ends, key=repr)))
+        return conclude(dead_ends)
     goal = UnreachabilityAnalysis(prepared, claim, withheld)
     for state in sample_evenly(sorted(stuck, key=repr)):
         gone = () if phase is Phase.CALM else tuple(find_always_down(prepared, [state]))
         if goal.is_unreachable(state, gone):
-            return Attempt(False, partial(explain, state))
+            return conclude({state})
     return Attempt(None)

@@ -19,12 +19,21 @@ from oneleader.modelcheck.liveness.counterexamples.dead_ends import (
     describe_unaided_run,
     doubt_dead_end,
     replay_in_checked_model,
+    trace_lost_messages,
 )
 from oneleader.modelcheck.liveness.counterexamples.escapes import find_escape
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_dead_end
 from oneleader.modelcheck.liveness.graphs.packed_graph import SearchStoppedError
 from oneleader.modelcheck.liveness.graphs.samples import Gone, Reach, Samples, choose_headroom, open_samples
-from oneleader.modelcheck.liveness.models.needs import NO_AIDS, OLD_MESSAGES, Aids, Attempt, Explanation, find_needs
+from oneleader.modelcheck.liveness.models.needs import (
+    NO_AIDS,
+    OLD_MESSAGES,
+    ONLY_OLD_MESSAGES,
+    Aids,
+    Attempt,
+    Explanation,
+    find_needs,
+)
 from oneleader.modelcheck.liveness.models.preparation_check import check_preparation, check_survivors
 from oneleader.modelcheck.liveness.models.recovers_model import MAX_EXTRA_CAPACITY, build_recovers_model
 from oneleader.modelcheck.liveness.models.survivors import count_max_down, list_crash_groups
@@ -45,7 +54,8 @@ def sample_recovers(
 ) -> RecoversResult | None:
     """Test a property, or return None if the model cannot be compiled. Raises like `run.check`.
 
-    Unless it `finds_needs`, only a violation may be shown, because any other result lacks its conditions.
+    Unless it `finds_needs`, it withholds only old messages. Only a violation may then be shown, because any other
+    result lacks its conditions.
     """
     start_time = time.monotonic()
     extra_capacity = 0 if model.network.is_growing_set else MAX_EXTRA_CAPACITY
@@ -113,7 +123,7 @@ class _RecoveryTest:
         result = replace(blank, start_states=len({number for number, _ in self._cases}))
         match self._find_failure(NO_AIDS):
             case None:
-                needs = find_needs(self._aids, self._try_without) if finds_needs else ()
+                needs = find_needs(self._aids if finds_needs else self._aids & ONLY_OLD_MESSAGES, self._try_without)
                 return replace(result, reason=Reason.TESTED, needs=needs)
             case Reach.DEAD_END, (number, gone):
                 trace = replay_in_checked_model(self._model, self._samples.walks.reconstruct_run(number)[0])
@@ -153,6 +163,11 @@ class _RecoveryTest:
         match self._find_failure(withheld):
             case None:
                 return Attempt(True)
+            case Reach.DEAD_END, (number, gone) if withheld == ONLY_OLD_MESSAGES:
+                samples, (_, phase) = self._samples, list_crash_groups(self._model, self._claim)
+                taken, seed = samples.walks.reconstruct_run(number)[0], samples.read_start(number, gone, withheld)
+                trace = trace_lost_messages(self._model, samples.model, taken, seed, gone, phase)
+                return Attempt(None) if trace is None else Attempt(False, dead_end=trace)
             case Reach.DEAD_END, (number, gone):
                 return Attempt(False, partial(self._explain, number, gone, withheld))
         return Attempt(None)

@@ -10,6 +10,7 @@ from typing import NamedTuple
 from oneleader.modelcheck.liveness.models.needs import (
     NO_AIDS,
     OLD_MESSAGES,
+    ONLY_OLD_MESSAGES,
     UNTIMELY_TIMEOUTS,
     Aids,
     Attempt,
@@ -63,8 +64,9 @@ def diagnose(trials: Trials, start: Start, faults: LastingFaults) -> Diagnosis:
         return Diagnosis(helpful=helpful, needs=needs)
     has_untimely_escape = not fails(UNTIMELY) or (bool(inputs) and not fails(inputs | UNTIMELY))
     everything = inputs | UNTIMELY | {OLD_MESSAGES}
-    if not has_untimely_escape and start.old and not (fails(frozenset({OLD_MESSAGES})) and fails(everything)):
-        return Diagnosis(helpful=everything)  # The search for dead ends names the old messages.
+    may_repeat = start.old and not trials.cluster.may_lose  # A message that can be lost for good is no aid.
+    if not has_untimely_escape and may_repeat and not (fails(ONLY_OLD_MESSAGES) and fails(everything)):
+        return Diagnosis(helpful=everything)
     recovers = can_recover(trials, start)
     return Diagnosis(not recovers, is_certain=recovers is False, has_untimely_escape=has_untimely_escape)
 

@@ -78,7 +78,8 @@ def _find_critical_step(trials: Trials, trace: Trace) -> int | None:
     """Return the last step before which a run recovers with the same survivors, as MaceMC does."""
     assert trace.violation is not None and trace.violation.lasting is not None
     faults = trace.violation.lasting
-    aids = trials.inputs if trace.violation.is_stall else trials.inputs | {OLD_MESSAGES, UNTIMELY_TIMEOUTS}
+    others = {UNTIMELY_TIMEOUTS} if trials.cluster.may_lose else {OLD_MESSAGES, UNTIMELY_TIMEOUTS}
+    aids = trials.inputs if trace.violation.is_stall else trials.inputs | others
     for number in reversed(range(len(trace))):
         start = _begin(trials, trace.states[number], faults)
         effort = THOROUGH if number >= len(trace) - 2 else BRIEF

@@ -65,7 +65,8 @@ def find_obstacle(outage: Outage, start: Start, faults: LastingFaults) -> Obstac
     if excuses or aids:
         return Obstacle(excuses, aids, is_finding=not excuses or aids >= UNTIMELY)
     # A random run easily misses a way to the goal that consists of several inputs.
-    old, everything = trials.crash(start, faults).old, handover | UNTIMELY | {OLD_MESSAGES}
+    old = () if trials.cluster.may_lose else trials.crash(start, faults).old
+    everything = handover | UNTIMELY | {OLD_MESSAGES}
     return Obstacle(NO_AIDS, NO_AIDS, is_finding=not inputs and not outage.is_ended_by(everything, old))
 
 

@@ -8,7 +8,7 @@ from dataclasses import replace
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import STOP_ERRORS, RunContext
 from oneleader.modelcheck.liveness.results import RecoversResult
-from oneleader.modelcheck.liveness.searches.recovers import check_recovers
+from oneleader.modelcheck.liveness.searches.recovers import check_recovers, reject_lost_messages
 from oneleader.modelcheck.native.compilation.build import UNOPTIMISED
 from oneleader.modelcheck.native.errors import NATIVE_ERRORS
 from oneleader.modelcheck.search.options import Options
@@ -28,7 +28,9 @@ def shorten_dead_end(model: Model, known: RecoversResult, options: Options, whol
     limits = limit_memory(options.with_run(replace(run, pending=options.run.pending)).limits)
     with suppress(*STOP_ERRORS, *NATIVE_ERRORS):
         brief = replace(limits, max_graph_states=budgets.DEAD_END_SHORTENING_STATES)
-        shortest = check_recovers(model, known.claim, brief, options.choice.reductions, native=True)
+        shortest = reject_lost_messages(
+            check_recovers(model, known.claim, brief, options.choice.reductions, native=True)
+        )
         if shortest.is_violated and shortest.trace is not None:
             return shortest
     return known

@@ -58,7 +58,7 @@ def warn_about_requests(
                 f"{describe_requests('input', others)}; run `oneleader check {quote_path(spec)}`"
             )
         return warnings
-    return [f"{spec}: {_describe_need(need, actions)}" for need in needs if need.inputs and not need.has_old_messages]
+    return [f"{spec}: {_describe_need(need, actions)}" for need in needs if need.inputs]
 
 
 def _list_requests(protocol: Protocol, sort: type[OnAction | OnInput]) -> list[str]:

@@ -9,13 +9,15 @@ import pytest
 
 from oneleader.api.checking import check as check_protocol
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.liveness.searches.recovers import check_recovers
-from oneleader.modelcheck.render.report import report
+from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
+from oneleader.modelcheck.liveness.searches.recovers import check_recovers, reject_lost_messages
+from oneleader.modelcheck.liveness.searches.sampled_recovers import sample_recovers
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.specs import RAFT, edit_spec, model, recovered
-from tests.support.commands import HOLDS, run_cli
+from tests.support.commands import HOLDS, VIOLATED, run_cli
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 engines = pytest.mark.parametrize("native", [True, False], ids=["native", "python"])
@@ -36,7 +38,6 @@ recovers is_served: served
 check small: 2 nodes
 """
 RETRIES = edit_spec(ASKS_ONCE, ("if not asked", "if not served"))
-REMARK = "delayed messages"
 
 
 @engines
@@ -64,24 +65,36 @@ def test_cut_links_lose_old_messages_too() -> None:
     assert found.holds and found.needs_old_messages is True
 
 
-def test_verbose_report_shows_the_run_that_needs_old_messages() -> None:
-    result = check_protocol(check(Source("p.elect", ASKS_ONCE))[0])
-    assert "pass --verbose" in result.to_text()
-    assert "action ask (asked false -> true)\n        2. every message sent so far is lost" in report(
-        result.verdicts[0]
-    )
+@pytest.mark.parametrize("engine", ["native", "python"])
+def test_dead_end_after_a_loss_is_saved_and_replays(engine: str, tmp_path: Path) -> None:
+    def run(command, text, *options):
+        (tmp_path / "p.elect").write_text(text)
+        return run_cli(command, "p.elect", *options, cwd=tmp_path).returncode
+
+    assert run("check", ASKS_ONCE, "--engine", engine, "--trace", "run.json") == VIOLATED
+    edits = (ASKS_ONCE, RETRIES)
+    assert [run("replay", text, "run.json", "--events") for text in edits] == [VIOLATED, HOLDS]
+
+
+def test_sample_finds_the_dead_end_after_a_loss() -> None:
+    checked = model(ASKS_ONCE, "2 nodes")
+    claim = checked.protocol.properties[0]
+    found = reject_lost_messages(sample_recovers(checked, claim, DEFAULT_RUN, finds_needs=False))
+    assert confirm_violation(found.trace, claim).property == "is_served"
 
 
 def test_raft_recovers_without_old_messages() -> None:
     assert recovered(model(RAFT, "3 nodes, term <= 1"), "a_leader_emerges").needs_old_messages is False
 
 
-@pytest.mark.parametrize(("text", "needs"), [(ASKS_ONCE, True), (RETRIES, False)], ids=["once", "retries"])
-def test_verdict_and_json_disclose_old_messages(text: str, needs: bool) -> None:
-    result = check_protocol(check(Source("p.elect", text))[0])
-    assert result.exit_status == HOLDS
-    assert (REMARK in result.summarize()[-1]) is needs and (REMARK in result.to_text()) is needs
-    assert f'"needs_old_messages": {json.dumps(needs)}' in json.dumps(result.to_json())
+@pytest.mark.parametrize(
+    ("text", "network", "status"),
+    [(ASKS_ONCE, None, VIOLATED), (RETRIES, None, HOLDS), (ASKS_ONCE, "duplication, reordering", HOLDS)],
+    ids=["once", "retries", "no-loss"],
+)
+def test_recovery_may_not_need_a_message_that_can_be_lost(text: str, network: str | None, status: int) -> None:
+    result = check_protocol(check(Source("p.elect", text))[0], network=network)
+    assert (result.exit_status, result.conditions) == (status, {})
 
 
 def test_verdict_says_if_a_bound_leaves_the_dependence_open() -> None:
@@ -94,11 +107,11 @@ def test_verdict_says_if_a_bound_leaves_the_dependence_open() -> None:
     assert '"needs_old_messages": null' in json.dumps(result.to_json())
 
 
-def test_default_network_discloses_hidden_dead_end() -> None:
+def test_default_network_hides_no_dead_end() -> None:
     spec = Path(__file__).parent / "cases" / "joiner_has_higher_term.elect"
     result = run_cli("check", spec, "--network", "loss, duplication, reordering", "--within", "3 nodes, term <= 3")
-    assert result.returncode == HOLDS
-    assert result.stdout.endswith("for 3 nodes (all_follow: only if delayed messages can still arrive)\n")
+    assert result.returncode == VIOLATED
+    assert "all_follow" in result.stdout.splitlines()[-1]
 
 
 @pytest.mark.parametrize(("text", "needs_old_messages"), [(ASKS_ONCE, True), (RETRIES, False)], ids=["once", "retries"])

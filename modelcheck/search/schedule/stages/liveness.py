@@ -9,7 +9,7 @@ from oneleader.modelcheck.analysis.reductions import PARTIAL_ORDER
 from oneleader.modelcheck.base.budgets import SMALL_SIZE
 from oneleader.modelcheck.base.outcome import raise_if_interrupted
 from oneleader.modelcheck.liveness.check import CheckpointSettings, check_liveness
-from oneleader.modelcheck.liveness.searches.recovers import RecoveryProver, try_proof
+from oneleader.modelcheck.liveness.searches.recovers import RecoveryProver, reject_lost_messages, try_proof
 from oneleader.modelcheck.native.compilation.build import UNOPTIMISED
 from oneleader.modelcheck.native.errors import NATIVE_ERRORS
 from oneleader.modelcheck.search.options import EngineKind, Options
@@ -56,7 +56,7 @@ def sample_recovery(task: Task, claim: Property, options: Options) -> LivenessCh
     run = options.run.labelled(claim.name).limit_optimization(UNOPTIMISED)  # Optimizing takes longer than the test.
     with suppress(*NATIVE_ERRORS):
         if (result := sample_recovers(task.model, claim, run, finds_needs=False)) is not None:
-            if result.is_violated:
+            if (result := reject_lost_messages(result)).is_violated:
                 return LivenessCheck(
                     task.model, shorten_dead_end(task.model, result, options, task.request.options.run)
                 )

@@ -175,13 +175,13 @@ def test_timer_that_is_always_due_does_not_stop_time(duration, body):
     assert_passes(add_timer(text.replace("    timer silence", "    tries: int 0..40 = 0\n    timer silence")))
 
 
-def test_need_for_old_messages_hides_no_stall():
+def test_message_that_can_be_lost_excuses_no_dead_end():
     text = WATCHDOG.replace("    timer silence", "    greeted: bool = false\n    timer silence")
     text = text.replace("primary: reset beat", "primary:\n    reset beat\n    broadcast hello()")
     text = text.replace("somebody_serves: (", "somebody_serves: (forall s in standby: s.greeted) and ((")
     text = text.replace("s.active\n", "s.active)\n")
     (result,) = run_timely(text + "message hello() from primary to standby\non hello() from sender: greeted := true\n")
-    assert result.is_stall
+    assert result.trace is not None and not result.is_stall
 
 
 def test_input_that_starts_a_long_recovery_excuses_the_stall():
