@@ -106,7 +106,7 @@ PACKAGE = Kind(
     "package",
     "a part of a generated package",
     Shape.OWN_DIRECTORY,
-    pattern=rb'(?:#[^\n]*\n)*"""(?:(?!""").)*\n(?:Generated|Emitted) from [^\n]* by Oneleader\b'
+    pattern=rb'(?:#[^\n]*\n)*"""(?:(?!""").)*\nGenerated from [^\n]* by Oneleader\b'
     rb"|.*\n# mypy: ignore-errors\r?\n\Z|# mypy: ignore-errors\r?\n\Z",
     choose_comment=lambda _path, _content: PYTHON,
 )

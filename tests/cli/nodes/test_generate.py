@@ -134,14 +134,6 @@ def test_generate_treats_directory_with_only_ds_store_as_empty(tmp_path: Path) -
     assert (out / "messages.py").is_file()
 
 
-def test_generate_replaces_package_with_old_header(tmp_path: Path) -> None:
-    out = tmp_path / "elected"
-    out.mkdir()
-    (out / "messages.py").write_text('"""Messages.\n\nEmitted from raft.elect by Oneleader."""\n', encoding="utf-8")
-    assert run(RAFT, "--out", str(out)).returncode == DONE
-    assert "Generated from raft.elect by Oneleader" in (out / "messages.py").read_text(encoding="utf-8")
-
-
 def test_generate_rejects_directory_with_user_files(tmp_path: Path) -> None:
     out = tmp_path / "elected"
     out.mkdir()
