@@ -6,12 +6,15 @@ from collections.abc import Iterator
 from dataclasses import replace
 from enum import Enum
 
+from oneleader.modelcheck.semantics.evaluate import evaluate
+from oneleader.modelcheck.semantics.handlers import HandlerExecution, match_receivers
 from oneleader.modelcheck.semantics.model import (
     Model,
     Name,
     Packet,
     ProcessState,
     State,
+    Step,
     StepKind,
     Successor,
     link_order,
@@ -206,6 +209,18 @@ def format_title(model: Model) -> str:
 # Scenes --------------------------------------------------------------------------------------------------------------
 
 
+def _explain_idle_delivery(model: Model, before: State, step: Step) -> str:
+    """Tell a message that no guard accepts from one whose handler has executed no statement."""
+    assert step.packet is not None
+    name = step.packet.receiver
+    for handler, arguments in match_receivers(model, step.packet):
+        run = HandlerExecution(model, name, process_state(model, before, name), before)
+        run.locals.update(arguments)
+        if handler.guard is None or evaluate(handler.guard, run.scope):
+            return f"the handler on line {handler.span.line} has no effect"
+    return "no handler matches"
+
+
 def describe_trace_step(trace: Trace, number: int, before: State, successor: Successor) -> StepDescription:
     """Describe step `number` of the trace, given the state before it."""
     model, step = trace.model, successor.step
@@ -219,7 +234,7 @@ def describe_trace_step(trace: Trace, number: int, before: State, successor: Suc
     else:
         sends = tuple(describe_sends(model, successor.sent))
         if step.kind is StepKind.DELIVER and not (changes or sends):
-            notes.append(Note("no effect" if successor.taken else "no handler matches"))
+            notes.append(Note("no effect" if successor.taken else _explain_idle_delivery(model, before, step)))
     arrow = None
     if step.packet is not None:
         lost = step.kind is StepKind.LOSE

@@ -79,6 +79,13 @@ def test_leadership_change_is_noted() -> None:
     assert [standing.token for standing in scene.standings] == [0, None]
 
 
+def test_handler_that_executes_no_statement_is_named() -> None:
+    text = HELLO.replace("    greeted := greeted\n", "    if tired:\n        greeted := {}\n")
+    steps = "node2 receives hello() from node1", "node1 receives thanks(node1) from node2"
+    *_, thanked = describe_trace(run(model_of(text, 2), *steps)).scenes
+    assert [note.text for note in thanked.notes] == ["the handler on line 23 has no effect"]
+
+
 def test_ignored_message_is_explained() -> None:
     *_, ignored = scenes("node2: timeout rest", "node2 receives hello() from node1")
     assert [note.text for note in ignored.notes] == ["no handler matches"]
