@@ -6,8 +6,9 @@ from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch
 from oneleader.modelcheck.liveness.models.crashed_counters import find_unread_processes, normalize_crashed_counters
-from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
+from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind, Successor
 from oneleader.modelcheck.semantics.reference import take_initial_step
+from oneleader.modelcheck.traces.step_text import describe_packet
 from oneleader.modelcheck.traces.trace import LastingFaults, Violation
 from oneleader.spec.fairness import Fairness
 from oneleader.spec.formatting.quote import quote
@@ -61,6 +62,11 @@ def _describe_lasso(
         which = f"step {loop + 1}" if loop + 1 == len(taken) else f"steps {loop + 1} to {len(taken)}"
         risen = " and ".join(f"`{name}` {amount} higher" for name, amount in rises.items())
         yield f"{which} can repeat forever{f', each time with {risen}' if risen else ''}"
+        if copied := _list_endless_copies(model, taken[loop:]):
+            yield (
+                f"the cycle needs endless duplicates of {' and '.join(copied)}, which nobody sends in it; the end of "
+                "the faults does not end `duplication`, so check with a network without it if your system has none"
+            )
     premise, goal = quote(model.protocol, claim.expression), f"the goal `{quote(model.protocol, claim.then)}`{process}"
     if premise == "true":
         yield f"from some step on, {goal} is never true"
@@ -71,6 +77,16 @@ def _describe_lasso(
         if str(fairness)
         else "the spec has no fairness assumption, so no step is ever required to happen"
     )
+
+
+def _list_endless_copies(model: Model, cycle: Sequence[Successor]) -> list[str]:
+    """Describe the messages that a cycle receives, although it sends none of that type on their link."""
+    sent = {(packet.message, packet.sender, packet.receiver) for item in cycle for packet in item.sent}
+    received = (item.step.packet for item in cycle if item.step.kind is StepKind.DELIVER and item.taken)
+    copies = (
+        packet for packet in filter(None, received) if (packet.message, packet.sender, packet.receiver) not in sent
+    )
+    return list(dict.fromkeys(f"{describe_packet(model, packet)} from {packet.sender}" for packet in copies))
 
 
 def describe_late_run(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from oneleader import api
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.liveness.searches.leads_to import check_leads_to
@@ -414,3 +415,24 @@ def test_graph_analysis_counts_against_memory_limit() -> None:
     for megabytes, stopped in ((5, Status.MEMORY), (12, None), (12, None)):
         limits = Limits(memory_bytes=megabytes << 20)
         assert check_leads_to(of, claim_of(of, "there_is_a_leader"), limits, native=True).stopped is stopped
+
+
+ECHO = """\
+protocol echo
+process node:
+    has_spoken: bool = false
+    is_calm: bool = true
+message noise()
+action speak if not has_spoken:
+    has_spoken := true
+    broadcast noise()
+on noise() from other: is_calm := not is_calm
+leads_to ends: true ~> false
+"""
+
+
+@pytest.mark.parametrize(("guard", "needs_copies"), [(" if not has_spoken", True), ("", False)])
+def test_cycle_says_whether_it_needs_endless_copies(guard: str, needs_copies: bool) -> None:
+    text = ECHO.replace(" if not has_spoken", guard) + "fairness: strong action, strong delivery\n"
+    run = api.check(api.parse(text + ("" if needs_copies else "network: loss\n")), within="2 nodes").counterexample
+    assert any("duplicates" in clause for clause in run.trace.violation.clauses) == needs_copies
