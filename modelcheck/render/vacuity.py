@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from oneleader.modelcheck.base.outcome import bound_omission_probability
 from oneleader.modelcheck.render.layout import join_words
 from oneleader.modelcheck.search.verdict import Verdict
+from oneleader.spec.protocol import PropertyKind
 
 
 def describe_unreached(verdict: Verdict) -> str:
@@ -14,7 +15,9 @@ def describe_unreached(verdict: Verdict) -> str:
     coverage, parts = verdict.coverage, []
     if lines := sorted({line for _, line in coverage.missing}):
         parts.append(f"the code on line{'s' if len(lines) > 1 else ''} {join_words(map(str, lines))} never runs")
-    if names := coverage.unwitnessed:
+    responses = {claim.name for claim in verdict.protocol.properties if claim.kind is PropertyKind.LEADS_TO}
+    parts += (f"the left side of {name} is never true" for name in coverage.unwitnessed if name in responses)
+    if names := [name for name in coverage.unwitnessed if name not in responses]:
         noun = "property" if len(names) == 1 else "properties"
         parts.append(f"no run satisfies the reachability {noun} {join_words(names)}")
     outcomes = (search.outcome for search in verdict.explorations if search.outcome is not None)

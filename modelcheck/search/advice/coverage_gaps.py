@@ -30,7 +30,7 @@ from oneleader.modelcheck.search.safety.exploration import search_witnesses
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.protocol import LIVENESS_KINDS, Check, Protocol, Row
+from oneleader.spec.protocol import LIVENESS_KINDS, Check, PropertyKind, Protocol, Row
 
 
 def judge_coverage(protocol: Protocol, check: Check, verdict: Verdict, options: Options) -> Verdict:
@@ -47,15 +47,16 @@ def judge_coverage(protocol: Protocol, check: Check, verdict: Verdict, options: 
     blocking_bounds: dict[tuple[str, int], str] = {}
     run = replace(options.run, cache=NO_CACHE).quiet()
     options = replace(options.with_run(run), checkpoint_directory=None, distribution=None)
+    probed = _state_as_reachable(protocol, gaps)
     with suppress(*STOP_ERRORS):  # The verdict is returned with whatever has been found so far.
-        for name, outcome in _sample_declared_checks(verdict, options):
+        for name, outcome in _sample_declared_checks(probed, verdict, options):
             reached = gaps - elsewhere.keys() - _find_uncovered(protocol, [outcome])
             elsewhere |= dict.fromkeys(reached, f"in the check `{name}`")
             if gaps <= elsewhere.keys():
                 break
         brief = options.with_run(run.within_cpu(BLOCKING_BOUNDS_SECONDS).limit_optimization(QUICKLY_COMPILED))
         for row in check.rows:
-            _probe_row(protocol, row, brief, gaps - elsewhere.keys(), blocking_bounds)
+            _probe_row(probed, row, brief, gaps - elsewhere.keys(), blocking_bounds)
     if is_narrowed:
         return _remove_gaps(verdict, elsewhere | {item: f"with {text}" for item, text in blocking_bounds.items()}, {})
     return _remove_gaps(verdict, elsewhere, blocking_bounds)
@@ -77,12 +78,21 @@ def _remove_gaps(
     return replace(verdict, coverage=coverage, answer=answer, reason=reason)
 
 
-def _sample_declared_checks(verdict: Verdict, options: Options) -> Iterator[tuple[str, Outcome]]:
+def _state_as_reachable(protocol: Protocol, gaps: set[tuple[str, int]]) -> Protocol:
+    """Replace each `leads_to` among the gaps by the claim that its left side is reachable."""
+    claims = (
+        replace(claim, kind=PropertyKind.REACHABLE, then=None) if (claim.name, 0) in gaps else claim
+        for claim in protocol.properties
+    )
+    return replace(protocol, properties=tuple(claims))
+
+
+def _sample_declared_checks(protocol: Protocol, verdict: Verdict, options: Options) -> Iterator[tuple[str, Outcome]]:
     """Yield brief searches of the spec's own models that the verdict has not searched, each with its check.
 
     Their budgets count states and steps, so the result does not depend on the machine.
     """
-    protocol, own = verdict.protocol, Options(options.limits, options.choice, only=options.only)
+    own = Options(options.limits, options.choice, only=options.only)
     searched = [keep_only_safety(search.model) for search in verdict.explorations]
     for check in protocol.checks:
         with suppress(EngineUnavailableError, SpecError, *NATIVE_ERRORS):

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 
 from oneleader.modelcheck.analysis.reductions import PARTIAL_ORDER
 from oneleader.modelcheck.base.budgets import SMALL_SIZE
 from oneleader.modelcheck.base.outcome import raise_if_interrupted
 from oneleader.modelcheck.liveness.check import CheckpointSettings, check_liveness
+from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.liveness.searches.recovers import RecoveryProver, reject_lost_messages, try_proof
 from oneleader.modelcheck.native.compilation.build import UNOPTIMISED
 from oneleader.modelcheck.native.errors import NATIVE_ERRORS
@@ -39,6 +41,9 @@ def check_property(task: Task, claim: Property, options: Options) -> LivenessChe
         recovery_budget=options.recovery_budget if max(model.sizes) > SMALL_SIZE else 0,
         may_abstract=options.choice.over_approximates,
     )
+    if task.request.checks and result.reason in (Reason.PREMISE_NEVER_TRUE, Reason.PREMISE_BEYOND_BOUNDS):
+        # Another size or another value of a constant may make it true, so the coverage of the whole check decides.
+        result = replace(result, reason=Reason.PREMISE_LEFT_TO_CHECK)
     return LivenessCheck(model, result, tuple(remarks))
 
 

@@ -100,3 +100,31 @@ def test_higher_bound_excuses_only_a_narrowed_check(monkeypatch):
 @pytest.mark.parametrize(("text", "answer"), [(CROWD, "violated"), (CROWD + TRIO, "proved")])
 def test_proof_has_the_same_rule(text, answer):
     assert api.prove(api.parse(text), sizes=[2]).answer == answer
+
+
+SERVERS = """protocol servers
+process node:
+    given eager: bool
+    busy: bool = false
+    done: bool = false
+action begin if not done and not busy: busy := true
+action finish if busy:
+    busy := false
+    done := true
+fairness: weak action
+leads_to finishes: PREMISE and busy ~> done
+check one: 1 node
+"""
+
+
+@pytest.mark.parametrize(
+    ("premise", "more", "status"),
+    [("eager", "", 0), ("size(node) > 1", "check two: 2 nodes\n", 0), ("size(node) > 1", "", 1)],
+    ids=["one-value", "other-check", "never"],
+)
+def test_left_side_of_leads_to_is_judged_across_the_checks(premise, more, status):
+    result = api.check(api.parse(SERVERS.replace("PREMISE", premise) + more))
+    assert (result.exit_status, {cell.name for cell in result.table.violations}) == (
+        status,
+        {"finishes"} if status else set(),
+    )
