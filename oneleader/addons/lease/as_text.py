@@ -59,6 +59,9 @@ def format_condition(report: ProgramReport) -> Iterator[str]:
         options = " ".join(f"--{name} TIME" for name in report.uncertain_defaults)
         label = "UNKNOWN: " if report.exit_status == EXIT_UNDECIDED else ""
         yield f"  {label}this verdict assumes defaults that an unread source may override; pass {options}"
+    elif report.guessed_durations and report.exit_status == EXIT_UNDECIDED:
+        options = " ".join(f"--{name} TIME" for name in report.guessed_durations)
+        yield f"  UNKNOWN: the program may have other defaults than Kubernetes; pass {options}"
 
 
 def format_analysis(

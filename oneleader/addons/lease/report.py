@@ -66,9 +66,14 @@ class ProgramReport:
         defaults = [name for name, source in self.sources.items() if source.kind == "default"]
         return [name for name in defaults if name != "release_on_cancel"] if self.unread else []
 
+    @property
+    def guessed_durations(self) -> list[str]:
+        return [name for name in self.guesses if name != "release_on_cancel"]
+
     def with_analysis(self, analysis: Analysis) -> ProgramReport:
-        """Add the analysis. A good result that rests on uncertain defaults or has doubts is undecided."""
-        status = analysis.exit_status or (EXIT_UNDECIDED if self.uncertain_defaults or self.doubts else 0)
+        """Add the analysis. A good result that rests on guessed or uncertain defaults, or has doubts, is undecided."""
+        is_uncertain = self.guessed_durations or self.uncertain_defaults or self.doubts
+        status = analysis.exit_status or (EXIT_UNDECIDED if is_uncertain else 0)
         return replace(self, exit_status=status, analysis=analysis)
 
 

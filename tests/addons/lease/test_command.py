@@ -72,7 +72,7 @@ def test_options_override_file_and_file_overrides_defaults(tmp_path: Path) -> No
     ],
 )
 def test_exit_status_is_the_worst_over_programs(flags: tuple[str, ...], statuses: list[int], status: int) -> None:
-    document = run_json("--from", "-", stdin=make_manifest(*flags))
+    document = run_json("--from", "-", "--renew", "10s", "--retry", "2s", stdin=make_manifest(*flags))
     assert [program["exit_status"] for program in document["programs"]] == statuses
     assert (document["exit_status"], document["two_at_work"]) == (status, 1 in statuses)
 

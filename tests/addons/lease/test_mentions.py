@@ -54,9 +54,9 @@ def in_container(image):
     [
         (in_container("sig-storage/csi-attacher:v4"), [], 1, ["release_on_cancel"]),
         (in_container("fluxcd/source-controller:v1"), ["--renew", "10s"], 1, []),
-        (in_container("open-source-controller"), [], 0, ["renew", "retry", "release_on_cancel"]),
+        (in_container("open-source-controller"), [], 3, ["renew", "retry", "release_on_cancel"]),
         (HELM + "--set a=1,renewDeadline=10s", ["--retry", "2s"], 3, ["renew", "release_on_cancel"]),
-        (HELM + "--set a=1,renewDeadline=10s", ["--renew", "10s"], 0, ["retry", "release_on_cancel"]),
+        (HELM + "--set a=1,renewDeadline=10s", ["--renew", "10s", "--retry", "2s"], 0, ["release_on_cancel"]),
     ],
     ids=["csi", "flux", "unknown", "unused", "overridden"],
 )
