@@ -126,6 +126,7 @@ def _tune(
             )
         else:
             print_prose(*_summarize(protocol, ground, request, measurements, pareto_front, recommendation))
+    raise Exit(recommendation.exit_status)
 
 
 # Options -------------------------------------------------------------------------------------------------------------

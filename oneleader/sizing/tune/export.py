@@ -147,7 +147,7 @@ class TunedFile(Part):
     seed: int
     confidence: Annotated[float, with_description("The confidence level of all intervals.")]
     acceptable_false_elections_per_day: Annotated[float, msgspec.Meta(gt=0)]
-    exit_status: Literal[0]
+    exit_status: Annotated[int, one_of(0, 3), with_description("3 if no setting is acceptable.")]
     settings: Annotated[
         list[MeasuredPart], msgspec.Meta(min_length=2, description="The first entry has the spec's default timers.")
     ]
@@ -197,7 +197,7 @@ def to_json(
             seed=ground.seed,
             confidence=CONFIDENCE,
             acceptable_false_elections_per_day=allowed,
-            exit_status=0,
+            exit_status=verdict.exit_status,
             settings=[_convert_result(result) for result in results],
             front=[results.index(result) for result in front],
             recommended=results.index(taken) if taken is not None else None,

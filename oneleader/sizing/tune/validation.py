@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
+from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.sizing.trials.measurements import Measurement
 from oneleader.sizing.trials.pool import Workers
 from oneleader.sizing.trials.probe import SweepParameters
@@ -42,6 +43,11 @@ class Verdict:
     another_down: Measurement | None = None
     """The failovers with one more process down, or None if too few processes would remain."""
     dropped: tuple[Measurement, ...] = ()
+
+    @property
+    def exit_status(self) -> int:
+        """0 if a setting has passed its validation. Otherwise it is unknown which timers would do."""
+        return EXIT_STATUS[Answer.UNKNOWN if self.again is None else Answer.HOLDS]
 
 
 def measure_again(work: Workers, ground: SweepParameters, setting: Setting) -> Measurement:
