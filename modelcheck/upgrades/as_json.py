@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Literal
 
+from msgspec import UNSET, UnsetType
+
 from oneleader.modelcheck.render.json_parts import (
     NeedPart,
     NotDecided,
@@ -103,6 +105,9 @@ class UpgradeFile(Part):
     not_generated: Annotated[
         str, with_description("Why `generate --upgrades` cannot build a package for this upgrade; otherwise empty.")
     ]
+    disjoint_quorums: Annotated[
+        str | UnsetType, with_description("A cluster in which the specs have disjoint quorums, which is a violation.")
+    ] = UNSET
 
 
 def upgrade_to_json(upgrade: Upgrade) -> dict[str, Any]:
@@ -129,6 +134,7 @@ def upgrade_to_json(upgrade: Upgrade) -> dict[str, Any]:
             not_decided=upgrade.not_decided,
             needs=convert_needs(upgrade.needs),
             not_generated=upgrade.obstacle,
+            disjoint_quorums=upgrade.disjoint_quorums or UNSET,
         )
     )
 

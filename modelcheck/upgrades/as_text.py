@@ -18,7 +18,6 @@ from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, get_violated_property
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD
-from oneleader.modelcheck.upgrades.quorums import warn_about_disjoint_quorums
 from oneleader.modelcheck.upgrades.shared_properties import list_shared_names
 from oneleader.modelcheck.upgrades.timing import describe_timing
 from oneleader.spec.analysis.constants import describe_assumptions
@@ -110,7 +109,10 @@ def describe_safety(result: ScenarioResult, search: Exploration) -> str:
 
 def explain_answer(upgrade: Upgrade, old: str, new: str) -> Iterator[str]:
     """Yield what is violated and what may help, or the steps of a full-cluster restart."""
-    if upgrade.is_restart_only:
+    if upgrade.disjoint_quorums:
+        yield upgrade.disjoint_quorums
+        yield "if your cluster has another size, pass it with --nodes; otherwise exclude this case with `assume`"
+    elif upgrade.is_restart_only:
         yield from _describe_restart_result(upgrade.rolling, old, new)
         if get_violated_property(upgrade.rolling) not in ("", SOMEBODY_CAN_LEAD):
             yield from map(_suggest_begin, _find_reset_variables(upgrade, upgrade.rolling)[:1])
@@ -188,8 +190,8 @@ def warn_about_left_out(upgrade: Upgrade) -> Iterator[str]:
 
 def list_warnings(upgrade: Upgrade) -> Iterator[str]:
     yield from warn_about_left_out(upgrade)
-    if upgrade.violated_scenario is None:
-        yield from warn_about_disjoint_quorums(upgrade.rolling.mixed)
+    if upgrade.excluded_quorums:
+        yield f"this result is only for the chosen sizes: {upgrade.excluded_quorums}"
 
 
 def describe_proof_attempt(upgrade: Upgrade) -> Iterator[str]:
@@ -227,6 +229,8 @@ def format_answer(upgrade: Upgrade, old: str, new: str) -> str:
                 return (
                     f"cannot be assessed: {_name_violated_spec(upgrade, old, new)} is violated even without an upgrade"
                 )
+            if upgrade.disjoint_quorums:
+                return "unsafe, because the specs have disjoint quorums"
             if upgrade.violated_scenario is upgrade.rolling:
                 return "unsafe for a rolling upgrade"
             return "safe for a rolling upgrade, but " + (

@@ -24,6 +24,7 @@ from oneleader.modelcheck.source_check.background import check_source
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD, MixedCluster, World, build_mixed_cluster
 from oneleader.modelcheck.upgrades.proof import ProofAttempt
+from oneleader.modelcheck.upgrades.quorums import find_disjoint_quorums
 from oneleader.modelcheck.upgrades.shared_properties import list_shared_names
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
 from oneleader.spec.analysis.upgrade import IncompatibleSpecsError
@@ -85,6 +86,10 @@ class Upgrade:
     """Why no package can be generated for this upgrade, if that is so."""
     left_out: tuple[str, ...] = ()
     """The properties of both specs that were not checked, because the old one violates them without an upgrade."""
+    disjoint_quorums: str = ""
+    """A cluster in which a quorum of the old spec and one of the new spec are disjoint, if the user may have it."""
+    excluded_quorums: str = ""
+    """Such a cluster among the sizes that the user has left out."""
 
     @property
     def not_decided(self) -> list[str]:
@@ -125,7 +130,7 @@ class Upgrade:
 
     @property
     def answer(self) -> Answer:
-        if self.violated_scenario is not None:
+        if self.violated_scenario is not None or self.disjoint_quorums:
             return Answer.VIOLATED
         is_proved = self.proof is None or not self.proof.reason
         return (
@@ -200,10 +205,23 @@ def check_upgrade(
         upgrade = _check_scenarios(old, new, world, options, on_scenario, back=back, freely=freely, stop=stop)
         name = "" if upgrade.violated_scenario is None else get_violated_property(upgrade.violated_scenario)
         if upgrade.violated_alone is not old or name not in world.claims:
-            return replace(upgrade, left_out=tuple(left_out))
+            return _compare_quorums(replace(upgrade, left_out=tuple(left_out)), world)
         # The upgrade is not the cause, and may well be meant to fix this.
         left_out.append(name)
         world = replace(world, claims=world.claims - {name})
+
+
+def _compare_quorums(upgrade: Upgrade, world: World) -> Upgrade:
+    """Add a cluster with disjoint quorums. Unless the user has chosen the sizes, it may be a larger one."""
+    mixed, searches = upgrade.rolling.mixed, upgrade.rolling.verdict.explorations
+    if upgrade.violated_alone is not None or upgrade.rolling.verdict.is_interrupted:
+        return upgrade
+    if world.within is None:
+        return replace(upgrade, disjoint_quorums=find_disjoint_quorums(mixed))
+    chosen = find_disjoint_quorums(
+        mixed, (*(search.model for search in searches), *upgrade.rolling.verdict.skipped_models)
+    )
+    return replace(upgrade, disjoint_quorums=chosen, excluded_quorums="" if chosen else find_disjoint_quorums(mixed))
 
 
 def _check_scenarios(

@@ -6,7 +6,7 @@ example, a majority meets every quorum of nodes with one or two votes each, unle
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import combinations
 
@@ -26,26 +26,28 @@ MAX_ASSIGNMENTS = 40
 """The number of assignments of the constants that are tried for each size, which keeps the search to seconds."""
 
 
-def warn_about_disjoint_quorums(cluster: MixedCluster) -> Iterator[str]:
-    """Yield a warning if a cluster is found in which the specs have disjoint quorums. Finding none proves nothing."""
+def find_disjoint_quorums(cluster: MixedCluster, models: Iterable[Model] | None = None) -> str:
+    """Describe a cluster in which the specs have disjoint quorums, or return an empty string, which proves nothing.
+
+    The clusters are those of the `models`, or else some of every size.
+    """
     old, new = cluster.succession.old, cluster.succession.new
     if QUORUM not in cluster.renaming.called or find_local_quorum(old) or find_local_quorum(new):
-        return
+        return ""
     old_quorum = cluster.protocol.definition(cluster.renaming.called[QUORUM])
     kind = kind_of(old_quorum.parameters[0].type)
     if kind not in dict(quorum_definitions(_make_model(new, kind, 1))):
-        return
-    for model in _iter_models(cluster.protocol, kind):
+        return ""
+    for model in _iter_models(cluster.protocol, kind) if models is None else models:
         everyone = frozenset(range(model.size(kind)))
         for some in (frozenset(group) for size in range(len(everyone) + 1) for group in combinations(everyone, size)):
             if meets_definition(model, old_quorum, some) and is_quorum(model, kind, everyone - some):
                 first, second = (", ".join(str(Name(kind, n)) for n in sorted(s)) for s in (some, everyone - some))
-                yield (
+                return (
                     f"in a cluster of {describe_sizes(model)}, {{{first}}} is a quorum of the old spec and "
-                    f"{{{second}}} is one of the new spec, so fencing tokens may repeat or decrease; "
-                    "check the size of your cluster with --within"
+                    f"{{{second}}} is one of the new spec, so fencing tokens may repeat or decrease"
                 )
-                return
+    return ""
 
 
 def _iter_models(protocol: Protocol, kind: str) -> Iterator[Model]:

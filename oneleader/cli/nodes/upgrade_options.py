@@ -8,6 +8,7 @@ from contextlib import redirect_stdout
 from click.exceptions import Exit
 
 from oneleader.api.buildable import require_buildable
+from oneleader.api.errors import InputError
 from oneleader.cli.nodes.preflight import print_warnings
 from oneleader.cli.nodes.upgrade import choose_search_options, exit_if_incompatible, show_summary
 from oneleader.cli.options.nodes import BundleOptions, GenerateOptions
@@ -20,10 +21,9 @@ from oneleader.modelcheck.liveness.models.needs import describe_needs
 from oneleader.modelcheck.render.labels import label_property
 from oneleader.modelcheck.search.schedule.checks import Options
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
-from oneleader.modelcheck.upgrades.as_text import describe_constants, describe_discarded, warn_about_left_out
+from oneleader.modelcheck.upgrades.as_text import describe_constants, describe_discarded, list_warnings
 from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, check_upgrade, get_violated_property
-from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD, World
-from oneleader.modelcheck.upgrades.quorums import warn_about_disjoint_quorums
+from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD, World, build_unchecked_cluster
 from oneleader.modelcheck.upgrades.timing import describe_timing
 from oneleader.spec.analysis.upgrade import (
     IncompatibleSpecsError,
@@ -86,11 +86,13 @@ def _require_safe_upgrade(
     if any(item.is_interrupted for verdict in verdicts for item in verdict.explorations):
         print_prose("oneleader: nothing was written: the upgrade check was interrupted", file=sys.stderr)
         raise Exit(EXIT_STATUS[result.answer])
-    print_warnings(warn_about_left_out(result))
-    if result.rolling.answer is Answer.HOLDS and not result.is_restart_only:
+    print_warnings(list_warnings(result))
+    if not result.disjoint_quorums and result.rolling.answer is Answer.HOLDS and not result.is_restart_only:
         _warn_of_limits(result.rolling)
-        return VerifiedUpgrade((succession, True), result.answer is Answer.HOLDS)
-    if stopped is not None and stopped.answer is Answer.HOLDS:
+        return VerifiedUpgrade(
+            (succession, True), result.answer is Answer.HOLDS and _can_build_rollback(old, new, world)
+        )
+    if not result.disjoint_quorums and stopped is not None and stopped.answer is Answer.HOLDS:
         _warn_of_limits(stopped)
         return VerifiedUpgrade((succession, False), False)
     assert request.upgrades is not None
@@ -106,8 +108,19 @@ def _require_safe_upgrade(
     raise Exit(EXIT_STATUS[result.answer])
 
 
+def _can_build_rollback(old: Protocol, new: Protocol, world: World) -> bool:
+    """Return whether `--upgrades` accepts the two specs in the opposite order."""
+    try:
+        require_buildable(old, build_unchecked_cluster(new, old, world.begun).succession)
+    except (IncompatibleSpecsError, InputError):
+        return False
+    return True
+
+
 def _describe_failure(result: Upgrade, old: str, new: str) -> str:
     cluster = f"a cluster that upgrades from {old} to {new}"
+    if result.disjoint_quorums:
+        return f"{cluster} can have two disjoint quorums"
     if result.violated_scenario is None:
         return f"{cluster} is not known to be safe ({result.rolling.decisive.reason})"
     name = get_violated_property(result.violated_scenario)
@@ -118,7 +131,6 @@ def _describe_failure(result: Upgrade, old: str, new: str) -> str:
 
 
 def _warn_of_limits(scenario: ScenarioResult) -> None:
-    print_warnings(warn_about_disjoint_quorums(scenario.mixed))
     if scenario.needs:
         condition = describe_needs(scenario.needs)
         print_prose(f"oneleader: warning: in this upgrade, a leader can be elected {condition}", file=sys.stderr)

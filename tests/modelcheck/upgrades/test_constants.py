@@ -6,8 +6,9 @@ from oneleader.modelcheck.search.options import EngineKind, EngineOptions, Optio
 from oneleader.modelcheck.upgrades.as_text import report
 from oneleader.modelcheck.upgrades.check import check_upgrade
 from oneleader.modelcheck.upgrades.mixed_cluster import World, build_unchecked_cluster
-from oneleader.modelcheck.upgrades.quorums import warn_about_disjoint_quorums
+from oneleader.modelcheck.upgrades.quorums import find_disjoint_quorums
 from tests.constants_support import parse
+from tests.support.commands import run_cli
 
 pytestmark = pytest.mark.slow
 
@@ -53,5 +54,16 @@ def test_answer_names_disjoint_quorums_of_a_larger_cluster(stop):
     [MAJORITY, WEIGHTED + "assume one_heavy: size({n in node if n.weight == 2}) == 1\n"],
     ids=["same", "assumed"],
 )
-def test_intersecting_quorums_cause_no_warning(new):
-    assert not list(warn_about_disjoint_quorums(build_unchecked_cluster(parse(MAJORITY), parse(new))))
+def test_intersecting_quorums_are_accepted(new):
+    assert not find_disjoint_quorums(build_unchecked_cluster(parse(MAJORITY), parse(new)))
+
+
+@pytest.mark.parametrize(("options", "status"), [((), 1), (("--nodes", "1"), 0)])
+def test_disjoint_quorums_are_refused_unless_their_size_is_excluded(options, status, tmp_path):
+    (tmp_path / "old.elect").write_text(MAJORITY)
+    (tmp_path / "new.elect").write_text(WEIGHTED)
+    checked = run_cli("upgrade", "old.elect", "new.elect", "--no-back", *options, cwd=tmp_path)
+    bundled = run_cli(
+        "bundle", "new.elect", "--upgrades", "old.elect", "--out", "dist", "--allow-unsafe", *options, cwd=tmp_path
+    )
+    assert (checked.returncode, bundled.returncode, (tmp_path / "dist").exists()) == (status, status, not status)
