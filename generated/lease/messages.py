@@ -10,12 +10,12 @@ from typing import TypeAlias
 import msgspec
 
 PROTOCOL = "lease"
-SPEC_SHA256 = "75f04667bc8ff28a0fff0de0d442e00c2b3e70013bc8ce1799431dd261b83fc0"
+SPEC_SHA256 = "95bd0514054916327dadcf528c19963b621d66068f243dbb25515f0f8ebd4e6c"
 """The hash of the spec's text."""
 SPEC_NAMES = (
     "1:2203529400e711da97aa9209953a9972b5ba320c95b5b8c5e9a6336ab22e0cba",
     "4c21aa9a465f6894cdb394a45dff427e764c185867c4c347b29d5efcbfe46aa4",
-    "75f04667bc8ff28a0fff0de0d442e00c2b3e70013bc8ce1799431dd261b83fc0",
+    "95bd0514054916327dadcf528c19963b621d66068f243dbb25515f0f8ebd4e6c",
 )
 """Identifiers of the spec's behavior. A node rejects peers whose spec has none of them."""
 KINDS = (

@@ -10,11 +10,11 @@ from typing import Literal, TypeAlias
 import msgspec
 
 PROTOCOL = "production"
-SPEC_SHA256 = "b544ebc26f6c5ea11a4d38b5d8e3e382a8f51c411b0f3ff8c0ea1fefea7dfc0d"
+SPEC_SHA256 = "33aeffc737c3aa01dcca168848621cea7aab41880acd2ed8ba33a7db1d8b5648"
 """The hash of the spec's text."""
 SPEC_NAMES = (
     "1:d184dbaf90e4a98177f0c72556ae69168479f885129977fed4246776df53c9c5",
-    "b544ebc26f6c5ea11a4d38b5d8e3e382a8f51c411b0f3ff8c0ea1fefea7dfc0d",
+    "33aeffc737c3aa01dcca168848621cea7aab41880acd2ed8ba33a7db1d8b5648",
 )
 """Identifiers of the spec's behavior. A node rejects peers whose spec has none of them."""
 KINDS = ("node",)
