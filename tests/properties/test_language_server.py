@@ -43,7 +43,7 @@ def test_requests_do_not_crash_on_damaged_documents(text: str, random: Random, t
     responses.list_diagnostics(document)
     responses.list_symbols(document)
     responses.format_document(document)
-    responses.list_code_lenses(document, (), {})
+    responses.list_code_lenses(document)
     for character in sorted({0, width, width + 3, random.randrange(width + 1), random.randrange(width + 1)}):
         position = types.Position(line, character)
         responses.get_hover(document, position)
@@ -55,4 +55,4 @@ def test_requests_do_not_crash_on_damaged_documents(text: str, random: Random, t
             responses.prepare_rename(document, position)
             responses.rename_symbol(document, position, random.choice(("x", "term", "1", "self", "follower")))
     here = types.Range(types.Position(line, 0), types.Position(line, width))
-    list(responses.iter_code_actions(document, here, (), {}))
+    list(responses.iter_code_actions(document, here))

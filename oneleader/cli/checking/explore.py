@@ -12,7 +12,6 @@ from oneleader.cli.output.atomic_write import encode_like, write_whole
 from oneleader.cli.output.console import exit_on_error, fail, print_prose, read, resolve_spec, write
 from oneleader.cli.output.progress import progress_line
 from oneleader.cli.shared.nodes_option import resolve_sizes
-from oneleader.modelcheck.search.safety.engines import EngineUnavailableError
 from oneleader.outputs import kinds
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.diagnostics import SpecError
@@ -31,8 +30,8 @@ from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.explorer.saved_page import render_saved_page
 from oneleader.tools.explorer.schema import Run
 from oneleader.tools.explorer.settings import GIVEN, Settings, build_setup
-from oneleader.tools.explorer.tasks import check_setup
 from oneleader.tools.explorer.trace_files import LoadedRun, UnreadableTraceError, load_trace_files
+from oneleader.tools.explorer.verdict import check_spec
 
 LOOPBACK = "127.0.0.1"
 DEFAULT_PORT = 8127
@@ -96,10 +95,7 @@ def _save_page(settings: Settings, loaded: LoadedRun | None, page: Path) -> None
 def _find_counterexample(settings: Settings) -> Run:
     """Check the spec and return its counterexample. Exit with status 2 if there is none."""
     with exit_on_error(settings.name):
-        try:
-            result = check_setup(build_setup(settings), lambda _: None)
-        except EngineUnavailableError as error:
-            fail(str(error))
+        result = check_spec(settings, lambda _: None)
     if result.run is None:
         fail(f"there is no counterexample to save: {result.headline}")
     return result.run
@@ -108,25 +104,25 @@ def _find_counterexample(settings: Settings) -> Run:
 def _serve(request: ExploreOptions, settings: Settings, loaded: LoadedRun | None, file: Path) -> None:
     import uvicorn
 
+    from oneleader.tools.explorer.access import PARAMETER, Access
     from oneleader.tools.explorer.server import InitialData, create_application
 
-    is_user_spec = file.resolve() not in {path.resolve() for path in list_builtin_specs().values()}
+    is_user_spec = file.is_file() and file.resolve() not in {path.resolve() for path in list_builtin_specs().values()}
     beginning = InitialData(
-        settings=settings if loaded is None or loaded.settings is None else loaded.settings,
+        settings=settings,
         language=WORDS,
         file=str(request.spec) if is_user_spec else None,
-        run=None if loaded is None else loaded.run,
-        keys=None if loaded is None else loaded.keys,
+        opened=loaded,
     )
     listener = _listen(request.port)
     port = listener.getsockname()[1]
-    address = f"http://{LOOPBACK}:{port}/"
-    print_prose(f"exploring {request.spec} at {address} (press Ctrl-C to stop)", flush=True)
+    address, access = f"http://{LOOPBACK}:{port}/?{PARAMETER}=", Access()
+    print_prose(f"exploring {request.spec} at {address}{access.secret} (press Ctrl-C to stop)", flush=True)
     if request.browser:
         # opening some browsers blocks until they exit
-        Thread(target=webbrowser.open, args=(address,), daemon=True).start()
+        Thread(target=webbrowser.open, args=(address + access.ticket,), daemon=True).start()
     app = create_application(
-        beginning, lambda text, before: _save_spec(file, text, before), lambda: read_text(file), port
+        beginning, lambda text, before: _save_spec(file, text, before), lambda: read_text(file), port, access
     )
     uvicorn.Server(uvicorn.Config(app, log_level="warning", access_log=False, timeout_graceful_shutdown=1)).run(
         sockets=[listener]

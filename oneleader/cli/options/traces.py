@@ -64,7 +64,7 @@ class ExploreOptions:
         Option(
             "Explore these sizes and bounds, for example '5 nodes, term <= 2'.",
             metavar="BOUNDS",
-            shown="the spec's first check",
+            shown="all checks of the spec",
         ),
     ] = None
     given: Annotated[

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import dropwhile
 
 from msgspec import UNSET, structs
 
+from oneleader.modelcheck.render.layout import join_words
 from oneleader.modelcheck.render.report import describe_bounds, describe_model_faults, describe_network
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState, State, StepKind, Successor
 from oneleader.modelcheck.semantics.properties import (
@@ -17,16 +19,19 @@ from oneleader.modelcheck.semantics.properties import (
 )
 from oneleader.modelcheck.semantics.reference import get_leader_token, is_paused, process_state
 from oneleader.modelcheck.traces.describe import (
+    NO_RECOVERY,
     StepDescription,
+    Tone,
     describe_trace,
     describe_trace_step,
     format_title,
     start_scene,
 )
 from oneleader.modelcheck.traces.explain import explain_conjuncts, explain_standard
+from oneleader.modelcheck.traces.key_steps import list_key_steps
 from oneleader.modelcheck.traces.state_table import tabulate_state
 from oneleader.modelcheck.traces.step_text import describe_elapsed_time, describe_packet
-from oneleader.modelcheck.traces.trace import Trace
+from oneleader.modelcheck.traces.trace import LastingFaults, Trace
 from oneleader.spec.analysis import constants
 from oneleader.spec.analysis.time_assumptions import describe_timing
 from oneleader.spec.formatting.quote import quote
@@ -49,6 +54,7 @@ from oneleader.tools.explorer.schema import (
     Value,
 )
 
+AFTERMATH = "aftermath"
 IN_WORDS = {
     PropertyKind.STEP: "evaluated on the last step",
     PropertyKind.REACHABLE: "must be true in some reachable state",
@@ -56,11 +62,55 @@ IN_WORDS = {
 
 
 def convert_trace(trace: Trace, unjudged: frozenset[str] = frozenset(), *, recorded: bool = False) -> Run:
-    """Convert a whole trace. The properties in `unjudged` are not evaluated.
+    """Convert a whole trace, with its key steps and what follows its end. The properties in `unjudged` are left out.
 
     In a trace that real nodes have `recorded`, no property is evaluated while a process is down, because the model
     starts with all of them up.
     """
+    run = _convert_steps(trace, unjudged, recorded=recorded)
+    if trace.violation is None or run.ending is None:
+        return run
+    key_steps = {step.number for step in list_key_steps(trace, describe_trace(trace), min_scenes=0)}
+    frames = [structs.replace(frame, is_key=True) if frame.number in key_steps else frame for frame in run.frames]
+    if (critical := trace.violation.critical_step) is not None:
+        note = Note(text=NO_RECOVERY, tone=Tone.FAILS.value)
+        frames[critical] = structs.replace(frames[critical], notes=(*frames[critical].notes, note))
+    if trace.violation.lasting is not None and trace.loop is None:
+        frames.append(_build_aftermath(frames[-1], trace.violation.lasting, run.ending.reasons))
+    # A stall that an input ends is only a condition of the verdict.
+    ending = structs.replace(run.ending, violation=not trace.violation.excuses)
+    return structs.replace(run, frames=tuple(frames), ending=ending)
+
+
+def _build_aftermath(last: Frame, lasting: LastingFaults, reasons: tuple[str, ...]) -> Frame:
+    """Return a frame that is no step: the faults that last after the end of a run, and what then repeats."""
+    down = [str(name) for name in lasting.down]
+    faults = [f"{name} is down" for name in down]
+    faults += [f"every message from {sender} to {receiver} is lost" for sender, receiver in lasting.cut]
+    repeating = tuple(dropwhile(lambda reason: not reason.endswith(":"), reasons))
+    return structs.replace(
+        last,
+        kind=AFTERMATH,
+        title=f"from here on, {join_words(faults) or 'no fault occurs'}",
+        actor=down[0] if len(down) == 1 else None,
+        fault=bool(faults),
+        arrow=None,
+        sent_in=None,
+        changes=(),
+        sends=(),
+        notes=tuple(Note(text=text, tone=Tone.PLAIN.value) for text in repeating),
+        processes={
+            name: structs.replace(process, up=False, token=None, timers=()) if name in down else process
+            for name, process in last.processes.items()
+        },
+        lines=(),
+        state=UNSET,
+        elapsed=UNSET,
+        is_key=UNSET,
+    )
+
+
+def _convert_steps(trace: Trace, unjudged: frozenset[str] = frozenset(), *, recorded: bool = False) -> Run:
     model = trace.model
     lines = map_points_to_lines(model.protocol)
     names = frozenset(item.name for item in list_checked_properties(model))
@@ -94,7 +144,7 @@ def convert_trace(trace: Trace, unjudged: frozenset[str] = frozenset(), *, recor
 
 def convert_for_report(trace: Trace) -> Run:
     """Convert a trace to the frames that a report stores, which have no tables."""
-    run = convert_trace(trace)
+    run = _convert_steps(trace)
     return structs.replace(
         run, frames=tuple(structs.replace(frame, state=UNSET, elapsed=UNSET) for frame in run.frames)
     )

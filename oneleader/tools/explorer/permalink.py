@@ -11,7 +11,7 @@ import msgspec
 from oneleader.tools.explorer.schema import Part
 from oneleader.tools.explorer.settings import Settings
 
-MAX_LINK_BYTES = 1 << 20
+MAX_LINK_BYTES = 8 << 20
 """The maximum decompressed size of a link, in bytes."""
 
 
@@ -24,17 +24,21 @@ class Position(Part, frozen=True):
     faults: str = ""
     timed: str = ""
     given: str = ""
+    run_within: str = ""
     run_given: str = ""
     keys: tuple[str, ...] = ()
     at: int = 0
+    trace: str = ""
+    """The whole run as a trace file, if keys cannot describe it, as with a counterexample to a liveness property."""
 
 
 class InvalidLinkError(ValueError):
     """The link does not encode a valid position."""
 
 
-def encode_permalink(settings: Settings, spec: str, keys: tuple[str, ...], at: int) -> str:
-    position = Position(spec=spec, keys=keys, at=at, **{name: getattr(settings, name) for name in _SETTING_FIELDS})
+def encode_permalink(settings: Settings, spec: str, keys: tuple[str, ...], at: int, trace: str = "") -> str:
+    fields = {name: getattr(settings, name) for name in _SETTING_FIELDS}
+    position = Position(spec=spec, keys=keys, at=at, trace=trace, **fields)
     packed = zlib.compress(msgspec.json.encode(position), 9)
     return base64.urlsafe_b64encode(packed).decode().rstrip("=")
 
@@ -52,4 +56,4 @@ def decode_permalink(address: str) -> Position:
         raise InvalidLinkError(f"this link is invalid: {problem}") from None
 
 
-_SETTING_FIELDS = ("within", "network", "faults", "timed", "given", "run_given")
+_SETTING_FIELDS = ("within", "network", "faults", "timed", "given", "run_within", "run_given")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import msgspec
 
+from oneleader.modelcheck.render.table_json import RowPart
 from oneleader.modelcheck.traces.state_table import Table
 
 
@@ -100,6 +101,8 @@ class Frame(Part, frozen=True):
     """The tables of all variables. Reports store frames too, and their format does not have this key."""
     elapsed: str | msgspec.UnsetType = msgspec.UNSET
     """For a tick, the title of all consecutive ticks up to it. Reports do not have this key either."""
+    is_key: bool | msgspec.UnsetType = msgspec.UNSET
+    """Whether the violation depends on this step. Reports do not have this key either."""
 
 
 class Conclusion(Part, frozen=True):
@@ -166,15 +169,29 @@ class Rejection(Part, frozen=True, tag="refused", tag_field="what"):
     error: str = ""
 
 
-class Progress(Part, frozen=True, tag="progress", tag_field="what"):
+class SizeResult(Part, frozen=True):
+    """What is known about one cluster size. `mark` is that of its weakest cell, or empty while the check runs."""
+
+    size: str
     text: str
+    mark: str = ""
+
+
+class Progress(Part, frozen=True, tag="progress", tag_field="what"):
+    """What a task is doing or, with `passed`, a size that a check has just decided."""
+
+    text: str
+    passed: SizeResult | None = None
 
 
 class SearchResult(Part, frozen=True, tag="found", tag_field="what"):
     """The result of a search.
 
     `run` is its trace, if any. `keys` are the trace's steps if they can be replayed with the current settings and the
-    sizes `within`, and the constants `run_given`.
+    sizes `within`, and the constants `run_given`. Otherwise `trace` is the run as a file, from which a link is made.
+
+    A check also has the table of properties against sizes, the `details` of a violation without a run, and in
+    `narrowed` the settings by which it differs from plain `check`.
     """
 
     answer: str
@@ -184,7 +201,12 @@ class SearchResult(Part, frozen=True, tag="found", tag_field="what"):
     keys: tuple[str, ...] | None = None
     within: str = ""
     run_given: str = ""
+    trace: str = ""
     property: str = ""
+    sizes: tuple[SizeResult, ...] = ()
+    table: tuple[RowPart, ...] = ()
+    details: tuple[str, ...] = ()
+    narrowed: str = ""
 
 
 class MapState(Part, frozen=True):

@@ -1,4 +1,4 @@
-"""The explorer's web server, which serves the page and its API. Its only session state is the initial spec."""
+"""The explorer's web server, which serves the page and its API. It keeps no state about a page."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from importlib.resources import files
 from typing import TypeVar
 
 import msgspec
+from msgspec import structs
 from starlette.applications import Starlette
 from starlette.concurrency import run_in_threadpool
 from starlette.middleware import Middleware
@@ -24,6 +25,7 @@ from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.formatting.format import format_source
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
+from oneleader.tools.explorer.access import Access, SecretMiddleware
 from oneleader.tools.explorer.frames import convert_trace
 from oneleader.tools.explorer.permalink import InvalidLinkError, decode_permalink, encode_permalink
 from oneleader.tools.explorer.saved_page import render_saved_page
@@ -35,7 +37,7 @@ from oneleader.tools.explorer.settings import (
     format_default_fields,
     format_sizes_field,
 )
-from oneleader.tools.explorer.steps import Replayer, list_next_steps
+from oneleader.tools.explorer.steps import Replayer, conclude_run, list_next_steps
 from oneleader.tools.explorer.tasks import convert_problem, convert_problems
 from oneleader.tools.explorer.trace_files import LoadedRun, load_trace_files
 from oneleader.tools.explorer.workers import Workers
@@ -59,8 +61,7 @@ class InitialData(Part, frozen=True):
     language: dict[str, tuple[str, ...]]
     """The keywords of the language, by category."""
     file: str | None = None
-    run: Run | None = None
-    keys: tuple[str, ...] | None = None
+    opened: LoadedRun | None = None
     problem: str = ""
 
 
@@ -86,6 +87,8 @@ class RunRequest(Part, frozen=True):
     settings: Settings
     keys: tuple[str, ...] = ()
     at: int = 0
+    trace: str = ""
+    """For a link, the run as a trace file if it has no keys."""
 
 
 class RunResponse(Part, frozen=True):
@@ -135,7 +138,7 @@ Question = Callable[[Body], object]
 
 
 def create_application(
-    beginning: InitialData, save: Callable[[str, str], str], saved: Callable[[], str], port: int
+    beginning: InitialData, save: Callable[[str, str], str], saved: Callable[[], str], port: int, access: Access
 ) -> Starlette:
     """Create the application.
 
@@ -161,10 +164,11 @@ def create_application(
 
     routes = [
         Route("/", page),
-        Route("/begin", _make_endpoint(type(None), lambda _: beginning)),
+        Route("/begin", _make_endpoint(type(None), lambda _: _refresh(beginning, saved))),
         Route("/spec", _make_endpoint(Settings, analyze_spec), methods=["POST"]),
         Route("/run", _make_endpoint(RunRequest, run_of), methods=["POST"]),
         Route("/steps", _make_endpoint(RunRequest, list_enabled_steps), methods=["POST"]),
+        Route("/link", _make_endpoint(RunRequest, make_link), methods=["POST"]),
         Route("/address", _make_endpoint(str, decode_permalink), methods=["POST"]),
         Route("/complete", _make_endpoint(CompletionRequest, list_completions), methods=["POST"]),
         Route("/format", _make_endpoint(Settings, format_spec), methods=["POST"]),
@@ -175,7 +179,22 @@ def create_application(
         Route("/work", work, methods=["POST"]),
         Mount("/", StaticFiles(directory=str(PAGE))),
     ]
-    return Starlette(routes=routes, middleware=[Middleware(SameOriginMiddleware, port=port)], lifespan=running)
+    middleware = [Middleware(SameOriginMiddleware, port=port), Middleware(SecretMiddleware, access=access, port=port)]
+    return Starlette(routes=routes, middleware=middleware, lifespan=running)
+
+
+def _refresh(beginning: InitialData, saved: Callable[[], str]) -> InitialData:
+    """Return the initial data with the spec as it is on disk now. A run of an earlier text is left out."""
+    if beginning.file is None:
+        return beginning
+    try:
+        text = saved()
+    except (OSError, ValueError) as error:
+        problem = f"{beginning.file} cannot be read, so this is its text from the start of the explorer: {error}"
+        return structs.replace(beginning, problem=problem)
+    if text == beginning.settings.text:
+        return beginning
+    return structs.replace(beginning, settings=structs.replace(beginning.settings, text=text), opened=None)
 
 
 async def _stream_lines(workers: Workers, task: bytes) -> AsyncIterator[bytes]:
@@ -200,7 +219,7 @@ def _make_endpoint(asked: type[Body], answer: Question[Body]) -> Callable[[Reque
             result = await run_in_threadpool(lambda: answer(msgspec.json.decode(body, type=asked)))
         except SpecError as refused:
             result = Rejection(problems=convert_problems(refused))
-        except (InvalidLinkError, ValueError, msgspec.DecodeError) as problem:
+        except (InvalidLinkError, OSError, ValueError, msgspec.DecodeError) as problem:
             result = Rejection(error=str(problem))
         return Response(msgspec.json.encode(result), media_type="application/json")
 
@@ -289,17 +308,18 @@ def analyze_spec(settings: Settings) -> Spec:
 def run_of(request: RunRequest) -> RunResponse:
     """Replay a run. Raise `SpecError` for invalid settings, or `ValueError` if there is no initial state."""
     replayed = _get_replayer(request.settings).replay(request.keys)
-    return RunResponse(run=convert_trace(replayed.trace), keys=replayed.keys, stuck=replayed.stuck)
+    return RunResponse(run=convert_trace(conclude_run(replayed.trace)), keys=replayed.keys, stuck=replayed.stuck)
 
 
 def list_enabled_steps(request: RunRequest) -> StepsResponse:
     """Return the steps that are enabled after the first `request.at` steps, and the link to that position."""
     replayed = _get_replayer(request.settings).replay(request.keys[: request.at])
-    spec = replayed.trace.model.protocol.source.sha256
-    return StepsResponse(
-        steps=list_next_steps(replayed.trace),
-        address=encode_permalink(request.settings, spec, request.keys, request.at),
-    )
+    return StepsResponse(steps=list_next_steps(replayed.trace), address=make_link(request))
+
+
+def make_link(request: RunRequest) -> str:
+    spec = Source(request.settings.name, request.settings.text).sha256
+    return encode_permalink(request.settings, spec, request.keys, request.at, request.trace)
 
 
 def list_completions(request: CompletionRequest) -> tuple[Completion, ...]:

@@ -31,8 +31,8 @@ WITHIN, NETWORK, FAULTS, TIMED, GIVEN = "sizes", "network", "faults", "time", "c
 class Settings(Part, frozen=True):
     """The page's inputs. `within`, `network`, `faults` and `timed` use spec syntax, and default to the spec's.
 
-    `given` fixes constants, as in `zone=east,west weight=2,1`. `run_given` has those of the run that a check found. It
-    applies only while it suits the other inputs, and does not restrict later checks.
+    `given` fixes constants, as in `zone=east,west weight=2,1`. `run_within` and `run_given` have the size, bounds and
+    constants of the run that is shown. They apply only while they suit the other inputs, and never restrict a check.
     """
 
     name: str
@@ -42,12 +42,19 @@ class Settings(Part, frozen=True):
     faults: str = ""
     timed: str = ""
     given: str = ""
+    run_within: str = ""
     run_given: str = ""
 
 
 @immutable
 class Setup:
-    """A model with its options. `check` is what searches explore, and `rows` are the spec's own configurations."""
+    """The model that the page shows, with its options.
+
+    Attributes:
+        check: The rows in which to search for a goal or a cause. The model has the first size of the first one.
+        rows: The spec's own configurations.
+        narrowed: The rows that the user has chosen in place of the spec's checks, if any.
+    """
 
     protocol: Protocol
     warnings: tuple[Diagnostic, ...]
@@ -55,6 +62,7 @@ class Setup:
     check: Check
     options: Options
     rows: tuple[str, ...]
+    narrowed: tuple[str, ...] | None
 
 
 @lru_cache(maxsize=8)
@@ -78,7 +86,7 @@ def build_setup(settings: Settings) -> Setup:
         more = (replace(row, bounds=first.bounds, channel=row.channel or first.channel) for row in asked.rows)
         asked = replace(asked, rows=tuple(more))
     try:
-        lists = _split_constants(settings.given)
+        lists = split_constants(settings.given)
         if lists:
             asked = replace(asked, rows=(_fit_row(protocol, asked.rows[0], {} if settings.within else lists),))
         given = _parse_constants(protocol, asked.rows[0], lists)
@@ -90,14 +98,21 @@ def build_setup(settings: Settings) -> Setup:
         faults=parse_faults(settings.faults, protocol, FAULTS) if settings.faults else None,
         timing=parse_timing(settings.timed, protocol, TIMED) if settings.timed else None,
     )
+    narrowed = None
+    if settings.within or lists:
+        narrowed = tuple(words for row in asked.rows for words in _format_row(protocol, row))
+    if settings.run_within:
+        with suppress(SpecError, GivenValuesError):
+            shown = check_from(settings.run_within, protocol, WITHIN)
+            given, asked = _parse_constants(protocol, shown.rows[0], lists), shown
     row = asked.rows[0]
     with suppress(GivenValuesError):
-        given = _parse_constants(protocol, row, _split_constants(settings.run_given) | lists)
+        given = _parse_constants(protocol, row, split_constants(settings.run_given) | lists)
     model = build_model(protocol, row, row.sizes[0], replace(options, given=given))
-    return Setup(protocol, tuple(warnings), model, asked, options, rows)
+    return Setup(protocol, tuple(warnings), model, asked, options, rows, narrowed)
 
 
-def _split_constants(text: str) -> dict[str, str]:
+def split_constants(text: str) -> dict[str, str]:
     entries = re.sub(r" ?([=,]) ?", r"\1", " ".join(text.split())).split()
     if not all("=" in entry for entry in entries):
         raise GivenValuesError("expected NAME=VALUES, such as priority=3,1,2")

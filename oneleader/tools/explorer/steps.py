@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from oneleader.modelcheck.semantics.model import Model, State, Step, StepKind, Successor
 from oneleader.modelcheck.semantics.properties import (
+    FAILURE,
     CheckedProperty,
     is_hit_in_state,
     is_hit_in_step,
@@ -15,6 +16,7 @@ from oneleader.modelcheck.semantics.properties import (
 )
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
 from oneleader.modelcheck.traces.describe import describe_trace_step
+from oneleader.modelcheck.traces.explain import explain_violation
 from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.immutable import immutable
@@ -85,6 +87,23 @@ def keys_of(trace: Trace) -> tuple[str, ...]:
         )
         state = wanted.state or state
     return tuple(keys)
+
+
+def conclude_run(trace: Trace) -> Trace:
+    """Return the trace with the violation that its last step or state shows, if there is one."""
+    model, states = trace.model, trace.states
+    for item in list_checked_properties(model):
+        if trace.steps and trace.steps[-1].state is None:
+            is_hit = trace.steps[-1].failure is not None
+        elif not item.is_violation or item.name == FAILURE or not is_said_here(model, item):
+            continue
+        elif item.in_step:
+            is_hit = bool(trace.steps) and is_hit_in_step(model, item, states[-2], states[-1])
+        else:
+            is_hit = is_hit_in_state(model, item, states[-1])
+        if is_hit:
+            return replace(trace, violation=explain_violation(trace, item))
+    return trace
 
 
 def list_next_steps(trace: Trace) -> tuple[EnabledStep, ...]:

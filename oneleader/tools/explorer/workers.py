@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+import os
 import signal
 import sys
 from collections.abc import Iterator
-from multiprocessing import get_context
+from multiprocessing import current_process, get_context, parent_process
 from multiprocessing.connection import Connection
 from multiprocessing.process import BaseProcess
-from threading import Lock
+from threading import Lock, Thread
 
 import msgspec
 
+from oneleader.modelcheck.base.threads import mark_fork_safe
 from oneleader.tools.explorer.schema import Progress, Rejection, WorkerMessage
 
 SPAWN = get_context("spawn")
@@ -88,21 +90,35 @@ class Workers:
             worker.kill()
 
 
+def _exit_with_server() -> None:
+    if (server := parent_process()) is not None:
+        server.join()
+        os._exit(0)
+
+
 def _work(pipe: Connection) -> None:
     """Run the main loop of a worker process."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent terminates its workers
     from oneleader.tools.explorer.tasks import Task, run_task
 
-    encode = msgspec.json.encode
+    # `check` starts processes of its own, which a daemon may not. They exit with this one, as it does with the server.
+    current_process().daemon = False
+    mark_fork_safe(Thread(target=_exit_with_server, daemon=True)).start()
+    sending = Lock()  # A search reports from several threads.
+
+    def send(message: WorkerMessage) -> None:
+        with sending:
+            pipe.send_bytes(msgspec.json.encode(message))
+
     while True:
         try:
             task = msgspec.json.decode(pipe.recv_bytes(), type=Task)
         except EOFError:
             sys.exit()
         try:
-            answer = run_task(task, lambda text: pipe.send_bytes(encode(Progress(text=text))))
+            answer = run_task(task, send)
         except MemoryError:
             answer = Rejection(error="out of memory; use smaller bounds")
         except Exception as problem:  # shown on the page, so that the server keeps running
             answer = Rejection(error=f"this is a bug in Oneleader: {type(problem).__name__}: {problem}")
-        pipe.send_bytes(encode(answer))
+        send(answer)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import uuid
-from collections.abc import Callable, Coroutine, Mapping
+from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -18,12 +18,9 @@ from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.formatting.render import summarize_diagnostics
 from oneleader.tools.lsp.check_results import describe_answer
 from oneleader.tools.lsp.diagnostics import collect_diagnostics
-from oneleader.tools.lsp.lenses import explain_missing_check
+from oneleader.tools.lsp.lenses import explain_missing_check, name_checks
 from oneleader.tools.lsp.responses import Document
 from oneleader.tools.lsp.subprocesses import CheckOutput, CommandError, Explorer, Workbench
-
-CheckKey = tuple[str, str]
-"""A document's URI and the name of one of its checks."""
 
 
 class Checks:
@@ -34,27 +31,22 @@ class Checks:
         """Whether a counterexample is opened as soon as it is found."""
         self._server, self._publish = server, publish
         self._workbench = Workbench()
-        self._check_tasks: dict[CheckKey, asyncio.Task[None]] = {}
+        self._check_tasks: dict[str, asyncio.Task[None]] = {}
         self._explorer_tasks: set[asyncio.Task[None]] = set()
-        self._results: dict[CheckKey, CheckOutput] = {}
-        self._explorers: dict[CheckKey, Explorer] = {}
+        self._results: dict[str, CheckOutput] = {}
+        self._explorers: dict[str, Explorer] = {}
 
-    def get_results(self, uri: str) -> Mapping[str, CheckOutput]:
-        """Return the results of a document's checks, by name."""
-        return {name: result for (owner, name), result in self._results.items() if owner == uri}
+    def get_result(self, uri: str) -> CheckOutput | None:
+        return self._results.get(uri)
 
-    def list_running(self, uri: str) -> tuple[str, ...]:
-        return tuple(name for owner, name in self._check_tasks if owner == uri)
+    def is_running(self, uri: str) -> bool:
+        return uri in self._check_tasks
 
     # Editor commands
 
-    def begin(self, document: Document, name: str) -> None:
-        """Start a check of the document's current text, unless it has errors or the check is already running.
-
-        An empty `name` means that there is no check to run, which is explained to the user.
-        """
-        key = (document.uri, name)
-        if not name:
+    def begin(self, document: Document) -> None:
+        """Check the document's current text, unless it has errors, has no `check` or is already being checked."""
+        if not (name := name_checks(document.reading)):
             self._show_message(explain_missing_check(document.reading), types.MessageType.Warning)
             return
         errors = tuple(problem for problem in collect_diagnostics(document.reading) if problem.is_error)
@@ -63,28 +55,26 @@ class Checks:
                 f"Cannot run the check: the spec has {summarize_diagnostics(errors)}.", types.MessageType.Error
             )
             return
-        if key not in self._check_tasks:
-            self._check_tasks[key] = asyncio.get_running_loop().create_task(self._check(document, name))
+        if document.uri not in self._check_tasks:
+            self._check_tasks[document.uri] = asyncio.get_running_loop().create_task(self._check(document, name))
             self._refresh()
 
-    def stop(self, uri: str, name: str) -> None:
-        if (task := self._check_tasks.get((uri, name))) is not None:
+    def stop(self, uri: str) -> None:
+        if (task := self._check_tasks.get(uri)) is not None:
             task.cancel()
 
-    def open(self, uri: str, name: str) -> None:
-        """Open the counterexample of a check in the explorer."""
-        result = self._results.get((uri, name))
+    def open(self, uri: str) -> None:
+        """Open the counterexample of a document in the explorer."""
+        result = self._results.get(uri)
         if result is None or result.trace is None:
-            self._show_message(f"The check `{name}` has no counterexample.", types.MessageType.Warning)
+            self._show_message("The check has no counterexample.", types.MessageType.Warning)
             return
-        self._spawn(self._explore((uri, name), result))
+        self._spawn(self._explore(uri, result))
 
     def forget(self, uri: str) -> None:
-        """Cancel the checks of a closed document and discard its results."""
-        for name in self.list_running(uri):
-            self.stop(uri, name)
-        for name in self.get_results(uri):
-            del self._results[uri, name]
+        """Cancel the check of a closed document and discard its result."""
+        self.stop(uri)
+        self._results.pop(uri, None)
 
     def close(self) -> None:
         """Cancel all tasks and kill all subprocesses."""
@@ -95,33 +85,35 @@ class Checks:
     # Background tasks
 
     async def _check(self, document: Document, name: str) -> None:
-        uri, key = document.uri, (document.uri, name)
+        uri = document.uri
         progress = Progress(self._server)
         try:
-            await progress.begin(f"check {name}", lambda: self.stop(uri, name))
+            await progress.begin(f"check {name}", lambda: self.stop(uri))
             path = to_fs_path(uri)
             file = Path(path) if path is not None else None
-            result = await self._workbench.check(document.reading.source.text, file, name, progress.report)
-            self._results[key] = result
-            verdict = result.verdict
-            message = f"{verdict.protocol}, check {name}: {describe_answer(verdict)}. {verdict.reason}"
+            result = await self._workbench.check(document.reading.source.text, file, progress.report)
+            self._results[uri] = result
+            verdict = next((item for item in result.verdicts if item.answer is result.answer), result.verdicts[-1])
+            message = (
+                f"{verdict.protocol}, check {name}: {describe_answer(result.answer, result.verdicts)}. {verdict.reason}"
+            )
             self._show_message(
-                message, types.MessageType.Info if verdict.answer is Answer.HOLDS else types.MessageType.Warning
+                message, types.MessageType.Info if result.answer is Answer.HOLDS else types.MessageType.Warning
             )
             if result.trace is not None and self.opens_counterexamples:
-                self._spawn(self._explore(key, result))
+                self._spawn(self._explore(uri, result))
         except asyncio.CancelledError:
             self._show_message(f"check {name}: stopped", types.MessageType.Info)
         except (CommandError, OSError) as problem:
             self._show_message(f"check {name}: {problem}", types.MessageType.Error)
         finally:
             progress.end()
-            del self._check_tasks[key]
+            del self._check_tasks[uri]
             self._publish(uri)
             self._refresh()
 
-    async def _explore(self, key: CheckKey, result: CheckOutput) -> None:
-        previous = self._explorers.pop(key, None)
+    async def _explore(self, uri: str, result: CheckOutput) -> None:
+        previous = self._explorers.pop(uri, None)
         if previous is not None:
             previous.listening.cancel()
             await self._workbench.stop(previous.process)
@@ -133,7 +125,7 @@ class Checks:
         except (CommandError, OSError) as problem:
             self._show_message(f"Cannot open the counterexample: {problem}", types.MessageType.Error)
             return
-        self._explorers[key] = explorer
+        self._explorers[uri] = explorer
         if can_show_document:
             shown = types.ShowDocumentParams(explorer.address, external=True, take_focus=True)
             with suppress(JsonRpcException):

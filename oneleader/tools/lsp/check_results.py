@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from oneleader.modelcheck.liveness.models.needs import describe_needs
-from oneleader.modelcheck.render.json_parts import read_need
+from oneleader.modelcheck.render.table_json import RowPart
 from oneleader.modelcheck.render.verdict_schema import ExplorationPart, VerdictFile
+from oneleader.modelcheck.search.table import NO_DEAD_CODE, Mark
 from oneleader.modelcheck.search.verdict import Answer, Result
 from oneleader.modelcheck.semantics.properties import FAILURE, LEADER_HOLDS_QUORUM, QUORUMS_INTERSECT
 from oneleader.spec import syntax
@@ -26,33 +26,41 @@ class Finding:
     message: str
 
 
-def extract_findings(verdict: VerdictFile, reading: Analysis) -> tuple[Finding, ...]:
-    """Return the findings of a verdict, which must be for the text of `reading`."""
-    never, unseen = verdict.coverage.missing, verdict.coverage.unwitnessed
-    results = (
-        *(item for part in verdict.explorations for item in _list_violations(part, reading)),
-        *(Finding(_locate_line(item.line, reading), "this code never runs within the bounds") for item in never),
-        *(Finding(_locate_property(name, reading), f"`{name}` is never reached within the bounds") for name in unseen),
-    )
-    if not results and verdict.answer is Answer.VIOLATED:
-        check = _locate_declaration(SymbolKind.CHECK, verdict.check, reading) or _locate_line(1, reading)
-        return (Finding(check, verdict.reason),)
-    return tuple(dict.fromkeys(results))
+def extract_findings(verdicts: Sequence[VerdictFile], reading: Analysis) -> tuple[Finding, ...]:
+    """Return the findings for the rows that the table marks as violated. It must be for the text of `reading`."""
+    rows = [row for row in verdicts[-1].table or () if row.mark == Mark.VIOLATED.value]
+    findings = dict.fromkeys(finding for row in rows for finding in _explain_row(row, verdicts, reading))
+    return tuple(sorted(findings, key=lambda finding: finding.span.line))
 
 
-def describe_answer(verdict: VerdictFile) -> str:
-    """Return the answer, with the conditions under which it holds."""
-    conditions = [f"{name}: only tested" for name in verdict.tested or ()]
-    conditions += [f"{name}: {describe_needs(map(read_need, parts))}" for name, parts in (verdict.needs or {}).items()]
-    if verdict.answer is not Answer.HOLDS or not conditions:
-        return verdict.answer.value
-    return f"{verdict.answer.value} ({'; '.join(conditions)})"
+def describe_answer(answer: Answer, verdicts: Sequence[VerdictFile]) -> str:
+    """Return the answer, with the table's conditions if it holds."""
+    conditions: dict[str, None] = {}
+    for row in verdicts[-1].table or ():
+        tested = ["only tested"] if row.mark == Mark.TESTED.value else []
+        for text in (*tested, *(text for cell in row.cells for text in cell.conditions or ())):
+            conditions[f"{row.property}: {text}"] = None
+    return f"{answer.value} ({'; '.join(conditions)})" if answer is Answer.HOLDS and conditions else answer.value
 
 
-def _list_violations(part: ExplorationPart, reading: Analysis) -> Iterator[Finding]:
+def _explain_row(row: RowPart, verdicts: Sequence[VerdictFile], reading: Analysis) -> list[Finding]:
+    """Return the most precise findings that the verdicts have for a violated row."""
+    name, parts = row.property, [part for verdict in verdicts for part in verdict.explorations]
+    findings = [finding for part in parts for finding in _list_violations(part, name, reading)]
+    for coverage in (verdict.coverage for verdict in verdicts):
+        if name == NO_DEAD_CODE:
+            lines = (_locate_line(item.line, reading) for item in coverage.missing)
+            findings += [Finding(line, "this code never runs within the bounds") for line in lines]
+        elif name in coverage.unwitnessed:
+            findings.append(Finding(_locate_property(name, reading), f"`{name}` is never reached within the bounds"))
+    reason = next(cell.reason for cell in row.cells if cell.mark == row.mark)
+    return findings or [Finding(_locate_property(name, reading), reason or f"`{name}` is violated")]
+
+
+def _list_violations(part: ExplorationPart, name: str, reading: Analysis) -> Iterator[Finding]:
     shown = (part.trace or {}).get("shows") or {}
     for result in part.properties:
-        if result.result is not Result.VIOLATED:
+        if result.name != name or result.result is not Result.VIOLATED:
             continue
         clauses = list(shown["clauses"]) if shown.get("property") == result.name else []
         # A runtime error is reported as `FILE:LINE: ...`, so it is shown on that line.

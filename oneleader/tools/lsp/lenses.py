@@ -1,12 +1,13 @@
-"""Build the code lenses above each `check`, which run it, stop it or open its counterexample."""
+"""Build the code lenses above each `check`, which check the spec, stop that or open the counterexample."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Iterator
 from dataclasses import dataclass
 
-from oneleader.modelcheck.search.verdict import Answer
+from oneleader.modelcheck.render.layout import join_words
 from oneleader.spec.source import Span
+from oneleader.spec.syntax import Word
 from oneleader.spec.types import NatType, find_numeric_type
 from oneleader.tools.lsp.check_results import describe_answer
 from oneleader.tools.lsp.document import Analysis
@@ -14,7 +15,7 @@ from oneleader.tools.lsp.subprocesses import CheckOutput
 from oneleader.tools.lsp.symbols import SymbolKind
 
 CHECK, STOP, EXPLORE = "oneleader.check", "oneleader.stop", "oneleader.explore"
-"""The commands. Each takes a document URI and a check name, which is empty if the spec has no check."""
+"""The commands. Each takes a document URI and the name of the check at the lens, which does not affect it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,21 +26,31 @@ class Lens:
     check: str
 
 
-def iter_lenses(reading: Analysis, running: Collection[str], checked: Mapping[str, CheckOutput]) -> Iterator[Lens]:
-    """Yield a run or stop lens for each check, and its result if the text has not changed since."""
-    names = [occurrence.spot.word for occurrence in reading.occurrences if occurrence.meaning.sort is SymbolKind.CHECK]
+def name_checks(reading: Analysis) -> str:
+    """Name all checks of a spec, as in `quick and thorough`. The text is empty if there is none."""
+    return join_words([word.text for word in _list_check_names(reading)])
+
+
+def _list_check_names(reading: Analysis) -> list[Word]:
+    return [occurrence.spot.word for occurrence in reading.occurrences if occurrence.meaning.sort is SymbolKind.CHECK]
+
+
+def iter_lenses(reading: Analysis, result: CheckOutput | None, *, is_running: bool) -> Iterator[Lens]:
+    """Yield a run or stop lens above each check, and the result if the text has not changed since.
+
+    Each lens runs all checks, because one of them alone could pass a spec that `oneleader check` rejects.
+    """
+    names, every = _list_check_names(reading), name_checks(reading)
+    known = result if result is not None and result.text == reading.source.text else None
     for name in names:
-        if name.text in running:
-            yield Lens(name.span, f"checking {name}: stop", STOP, name.text)
+        if is_running:
+            yield Lens(name.span, f"checking {every}: stop", STOP, name.text)
             continue
-        result = checked.get(name.text)
-        known = result is not None and result.text == reading.source.text
-        yield Lens(name.span, f"check {name}" + (" again" if known else ""), CHECK, name.text)
-        if result is not None and known:
-            answer = describe_answer(result.verdict)
-            shown = result.verdict.answer is Answer.VIOLATED and result.trace is not None
-            title = f"{answer}: open the counterexample" if shown else answer
-            yield Lens(name.span, title, EXPLORE if shown else CHECK, name.text)
+        yield Lens(name.span, f"check {every}" + (" again" if known else ""), CHECK, name.text)
+        if known is not None:
+            answer = describe_answer(known.answer, known.verdicts)
+            title = answer if known.trace is None else f"{answer}: open the counterexample"
+            yield Lens(name.span, title, CHECK if known.trace is None else EXPLORE, name.text)
     if not names:
         yield Lens(Span(1, 1, 1, 1), "add a `check` to run the model checker", CHECK, "")
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from functools import cache
 from pathlib import Path
 
@@ -69,17 +69,14 @@ class Document:
 # Messages ------------------------------------------------------------------------------------------------------------
 
 
-def list_diagnostics(document: Document, checked: Iterable[CheckOutput] = ()) -> list[types.Diagnostic]:
+def list_diagnostics(document: Document, checked: CheckOutput | None = None) -> list[types.Diagnostic]:
     """Return a document's diagnostics, including the findings of checks that ran on exactly this text."""
     positions, reading = document.positions, document.reading
     diagnostics = [_convert_diagnostic(item, positions) for item in collect_diagnostics(reading)]
-    for item in checked:
-        if item.text == reading.source.text:
-            for finding in extract_findings(item.verdict, reading):
-                span = positions.visible_range(finding.span)
-                severity = types.DiagnosticSeverity.Error
-                source = f"{SOURCE} check {item.verdict.check}"
-                diagnostics.append(types.Diagnostic(span, finding.message, severity=severity, source=source))
+    if checked is not None and checked.text == reading.source.text:
+        for finding in extract_findings(checked.verdicts, reading):
+            span, severity = positions.visible_range(finding.span), types.DiagnosticSeverity.Error
+            diagnostics.append(types.Diagnostic(span, finding.message, severity=severity, source=f"{SOURCE} check"))
     return diagnostics
 
 
@@ -216,9 +213,9 @@ def format_document(document: Document) -> list[types.TextEdit]:
 
 
 def list_code_lenses(
-    document: Document, running: Iterable[str], checked: Mapping[str, CheckOutput]
+    document: Document, checked: CheckOutput | None = None, *, is_running: bool = False
 ) -> list[types.CodeLens]:
-    items = iter_lenses(document.reading, frozenset(running), checked)
+    items = iter_lenses(document.reading, checked, is_running=is_running)
     return [types.CodeLens(document.positions.range(lens.span), _command(lens, document.uri)) for lens in items]
 
 
@@ -227,7 +224,7 @@ def _command(lens: Lens, uri: str) -> types.Command:
 
 
 def iter_code_actions(
-    document: Document, span: types.Range, running: Iterable[str], checked: Mapping[str, CheckOutput]
+    document: Document, span: types.Range, checked: CheckOutput | None = None, *, is_running: bool = False
 ) -> Iterator[types.CodeAction]:
     """Yield the quick fixes in a range, and its lens commands for editors that do not show lenses."""
     reading, positions = document.reading, document.positions
@@ -243,7 +240,7 @@ def iter_code_actions(
                 is_preferred=True,
                 edit=types.WorkspaceEdit({document.uri: [edit]}),
             )
-    for lens in iter_lenses(reading, frozenset(running), checked):
+    for lens in iter_lenses(reading, checked, is_running=is_running):
         if _share_line(positions.range(lens.span), span):
             yield types.CodeAction(f"{lens.title[:1].upper()}{lens.title[1:]}", command=_command(lens, document.uri))
 

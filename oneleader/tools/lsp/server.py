@@ -69,7 +69,7 @@ class Server(LanguageServer):
         """Publish the diagnostics of a document's current text."""
         opened = self.workspace.text_documents.get(unquote(uri))
         if opened is not None:
-            diagnostics = responses.list_diagnostics(self.document(uri), self.checks.get_results(uri).values())
+            diagnostics = responses.list_diagnostics(self.document(uri), self.checks.get_result(uri))
             self.text_document_publish_diagnostics(types.PublishDiagnosticsParams(uri, diagnostics, opened.version))
 
 
@@ -155,30 +155,29 @@ def _register_document_features(server: Server) -> None:
     @server.feature(types.TEXT_DOCUMENT_CODE_ACTION)
     def actions(params: types.CodeActionParams) -> list[types.CodeAction]:
         uri = params.text_document.uri
-        running = server.checks.list_running(uri)
-        checked = server.checks.get_results(uri)
-        return list(responses.iter_code_actions(server.document(uri), params.range, running, checked))
+        checked, is_running = server.checks.get_result(uri), server.checks.is_running(uri)
+        return list(responses.iter_code_actions(server.document(uri), params.range, checked, is_running=is_running))
 
     @server.feature(types.TEXT_DOCUMENT_CODE_LENS)
     def lenses(params: types.CodeLensParams) -> list[types.CodeLens]:
         uri = params.text_document.uri
         return responses.list_code_lenses(
-            server.document(uri), server.checks.list_running(uri), server.checks.get_results(uri)
+            server.document(uri), server.checks.get_result(uri), is_running=server.checks.is_running(uri)
         )
 
 
 def _register_commands(server: Server) -> None:
     @server.command(CHECK)
     def check(uri: str, name: str) -> None:
-        server.checks.begin(server.document(uri), name)
+        server.checks.begin(server.document(uri))
 
     @server.command(STOP)
     def stop(uri: str, name: str) -> None:
-        server.checks.stop(uri, name)
+        server.checks.stop(uri)
 
     @server.command(EXPLORE)
     def explore(uri: str, name: str) -> None:
-        server.checks.open(uri, name)
+        server.checks.open(uri)
 
     @server.feature(types.INITIALIZE)
     def initialize(params: types.InitializeParams) -> None:

@@ -16,15 +16,15 @@ from pathlib import Path
 import msgspec
 
 from oneleader.modelcheck.render.verdict_schema import VerdictFile
-from oneleader.modelcheck.search.verdict import BAD_INPUT, EXIT_STATUS
+from oneleader.modelcheck.search.verdict import BAD_INPUT, EXIT_STATUS, Answer
 from oneleader.spec.immutable import immutable
 from oneleader.spec.source import TextDecodeError, read_text
 
 KILL_AFTER_SECONDS = 5.0
 """The seconds that a cancelled subprocess has to exit before it is killed."""
 ADDRESS = re.compile(r"https?://\S+")
-COUNTED = re.compile(r": ([\d,]+ states, .*)")
-"""Matches a progress line of `oneleader check`."""
+COUNTED = re.compile(r": ([\d,]+ states, |(safety )?holds\b)")
+"""Matches a progress line of `oneleader check`, or the line for a size that it has decided."""
 
 
 class CommandError(Exception):
@@ -35,12 +35,14 @@ class CommandError(Exception):
 class CheckOutput:
     """The result of checking `text`.
 
+    There is a verdict for each check that ran, and `answer` is that of the whole command.
     `copy` is the temporary file that was checked, `trace` is the counterexample file, if any, and `file` is the
     document's own path.
     """
 
     text: str
-    verdict: VerdictFile
+    verdicts: tuple[VerdictFile, ...]
+    answer: Answer
     copy: Path
     trace: Path | None
     file: Path | None
@@ -97,8 +99,8 @@ class Workbench:
                 await process.wait()
         self.running.discard(process.pid)
 
-    async def check(self, text: str, file: Path | None, check: str, notify: Callable[[str], None]) -> CheckOutput:
-        """Run one check of `text`, reporting progress to `notify`. Cancellation stops the subprocess first.
+    async def check(self, text: str, file: Path | None, notify: Callable[[str], None]) -> CheckOutput:
+        """Run plain `check` on `text`, reporting progress to `notify`. Cancellation stops the subprocess first.
 
         Raises:
             CommandError: The command produced no verdict.
@@ -108,7 +110,7 @@ class Workbench:
         folder.mkdir(parents=True)  # the system may have cleaned its temporary directory
         spec, trace = folder / (file.name if file is not None else "spec.elect"), folder / "counterexample.json"
         spec.write_bytes(text.encode(errors="replace"))
-        process = await self.start("check", str(spec), "--check", check, "--json", "--trace", str(trace), "--progress")
+        process = await self.start("check", str(spec), "--json", "--trace", str(trace), "--progress")
         assert process.stdout is not None and process.stderr is not None
         try:
             errors, printed = await asyncio.gather(_read_errors(process.stderr, notify), process.stdout.read())
@@ -117,8 +119,13 @@ class Workbench:
             await self.stop(process)
         if status not in EXIT_STATUS.values():
             raise CommandError(errors if status == BAD_INPUT else f"the check exited with status {status}\n{errors}")
-        verdict = msgspec.json.decode(printed, type=VerdictFile)
-        return CheckOutput(text, verdict, spec, trace if trace.exists() else None, file)
+        if not printed:
+            raise CommandError(errors)
+        decoded = msgspec.json.decode(printed, type=VerdictFile | tuple[VerdictFile, ...])
+        verdicts = decoded if isinstance(decoded, tuple) else (decoded,)
+        answer = next(answer for answer, own in EXIT_STATUS.items() if own == status)
+        has_counterexample = answer is Answer.VIOLATED and trace.exists()
+        return CheckOutput(text, verdicts, answer, spec, trace if has_counterexample else None, file)
 
     async def explore(self, checked: CheckOutput, *options: str) -> Explorer:
         """Open a counterexample in the explorer, or raise `CommandError`."""

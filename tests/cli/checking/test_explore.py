@@ -17,6 +17,7 @@ from tests.modelcheck.trace_validation.runs import simulated
 from tests.paths import PYTHONPATH, ROOT
 from tests.support.commands import run_cli
 from tests.support.tools import find_chromium
+from tests.tools.explorer.specs import FAILING, SOUND
 
 pytestmark = pytest.mark.slow
 
@@ -40,19 +41,19 @@ def browser() -> Iterator[sync_api.Browser]:
 
 
 @pytest.fixture
-def explored(tmp_path: Path) -> Iterator[object]:
+def explored() -> Iterator[object]:
     """Starts explorers; they end with the test."""
     started: list[subprocess.Popen[str]] = []
 
     def start(*words: str) -> str:
-        environment = {**ENVIRONMENT, "ONELEADER_CACHE": str(tmp_path / "cache")}
         process = subprocess.Popen(
-            (*COMMAND, *words, "--no-browser", "--port", "0"), stdout=subprocess.PIPE, text=True, env=environment
+            (*COMMAND, *words, "--no-browser", "--port", "0"), stdout=subprocess.PIPE, text=True, env=ENVIRONMENT
         )
         started.append(process)
         assert process.stdout is not None
         return re.search(r"http://\S+", process.stdout.readline())[0]
 
+    start.processes = started
     yield start
     for process in started:
         process.send_signal(signal.SIGINT)
@@ -62,7 +63,16 @@ def explored(tmp_path: Path) -> Iterator[object]:
 
 
 def open_page(browser: sync_api.Browser, address: str, width: int = 1280, **more: object) -> sync_api.Page:
-    page = browser.new_context(viewport={"width": width, "height": 800}, **more).new_page()
+    return open_in(browser.new_context(viewport={"width": width, "height": 800}, **more), address)
+
+
+def open_tab(page: sync_api.Page, address: str) -> sync_api.Page:
+    """Open an address in the same browser, which has the explorer's secret."""
+    return open_in(page.context, address)
+
+
+def open_in(context: sync_api.BrowserContext, address: str) -> sync_api.Page:
+    page = context.new_page()
     page.set_default_timeout(PATIENCE)
     page.wrong = []
     page.on("pageerror", lambda problem: page.wrong.append(str(problem)))
@@ -88,7 +98,8 @@ def test_explorer_plays_counterexample_and_branches_off(browser: sync_api.Browse
     there = page.url
     page.go_back()
     page.get_by_text("0 of 7").wait_for()
-    again = open_page(browser, there)
+    assert "secret" not in there
+    again = open_tab(page, there)
     again.get_by_text("1 of 1", exact=True).wait_for()
     assert page.wrong == again.wrong == []
 
@@ -252,3 +263,170 @@ def test_consecutive_ticks_share_a_row(browser: sync_api.Browser, tmp_path: Path
     page.get_by_role("button", name="previous step").click()
     page.get_by_text("0 of 6", exact=True).wait_for()
     assert page.wrong == []
+
+
+ENDLESS = SOUND + "leads_to grows: (exists n in node: n.count == 1) ~> (exists n in node: n.count > 0)\n"
+ENDLESS += "check third: 9 nodes, count <= 99\n"
+LIVELOCK = ROOT / "spec/broken/prevote_always_refused.elect"
+
+
+@pytest.fixture
+def opened(browser, explored, tmp_path):
+    """Opens the explorer on a file with some text, and returns the page and the file."""
+    pages = []
+
+    def open_text(text: str):
+        (file := tmp_path / "my.elect").write_text(text)
+        pages.append(open_page(browser, explored(str(file))))
+        return pages[-1], file
+
+    yield open_text
+    for page in pages:
+        page.context.close()
+
+
+def replace_text(page: sync_api.Page, text: str) -> None:
+    page.locator(".cm-content").focus()
+    page.keyboard.press("Control+a")
+    page.keyboard.insert_text(text)
+
+
+def go_to_step(page: sync_api.Page, number: int) -> None:
+    """Select a step, and wait until the address has it."""
+    page.get_by_role("slider").fill(str(number))
+    while (
+        page.request.post(page.url.partition("#")[0] + "address", data=f'"{page.url.partition("#")[2]}"')
+        .json()
+        .get("at")
+        != number
+    ):
+        page.wait_for_timeout(50)
+
+
+@pytest.mark.external("chromium")
+def test_header_has_the_verdict_of_check_until_the_user_narrows_it(opened):
+    page, _ = opened(FAILING["second check"])
+    page.locator("#sizes .violated", has_text="2 nodes").wait_for()
+    assert (page.locator("#verdict").get_attribute("class"), page.locator(".process").count()) == ("violated", 2)
+    page.locator("#assumed").click()
+    page.get_by_label("Sizes and bounds").fill("1 node")
+    page.keyboard.press("Enter")
+    page.locator("#verdict.holds", has_text="only with these settings: 1 node").wait_for()
+    page.get_by_role("button", name="Check the whole spec").click()
+    page.locator("#verdict.violated").wait_for()
+    replace_text(page, FAILING["dead code"])
+    page.locator("#why", has_text="never runs: action idle").wait_for()
+    assert (page.locator("#verdict").get_attribute("class"), page.wrong) == ("violated", [])
+
+
+@pytest.mark.external("chromium")
+def test_reload_shows_the_file_and_a_refusal_to_save_stays(opened):
+    page, file = opened(SOUND)
+    page.locator("#verdict.holds").wait_for()
+    replace_text(page, edited := SOUND + "# edited\n")
+    page.get_by_role("button", name="next step").click()
+    page.keyboard.press("Control+s")
+    page.get_by_text("Saved ").wait_for()
+    assert file.read_text() == edited
+    replace_text(page, SOUND + "# again\n")
+    assert page.get_by_text("Saved ").count() == 0
+    file.write_text(FAILING["second check"])
+    page.keyboard.type("#")
+    page.keyboard.press("Control+s")
+    page.locator("#verdict.holds").wait_for()
+    sync_api.expect(page.locator("#told.wrong")).to_contain_text("has changed on disk")
+    page.on("dialog", lambda dialog: dialog.accept())
+    page.reload()
+    page.locator("#verdict.violated").wait_for()
+    page.locator(".where", has_text="0 of 2").wait_for()
+    replace_text(page, SOUND)
+    page.keyboard.press("Control+s")
+    page.get_by_text("Saved ").wait_for()
+    assert (file.read_text(), page.wrong) == (SOUND, [])
+
+
+@pytest.mark.external("chromium")
+def test_livelock_is_explained_can_be_linked_and_goes_with_an_edit(opened):
+    page, _ = opened(LIVELOCK.read_text())
+    page.locator("#verdict.violated").wait_for()
+    page.keyboard.press("End")
+    assert (page.locator(".process.down").count(), page.locator(".process.leads").count()) == (1, 0)
+    sync_api.expect(page.locator(".chart .for-ever", has_text="repeat forever")).to_be_in_viewport()
+    sync_api.expect(page.locator("#why", has_text="permanently down")).to_be_in_viewport()
+    assert page.locator(".chart .key").count() > 0
+    go_to_step(page, 3)
+    again = open_tab(page, page.url)
+    sync_api.expect(again.locator(".where")).to_have_text(page.locator(".where").inner_text(), timeout=PATIENCE)
+    replace_text(page, SOUND)
+    page.locator("#verdict.holds").wait_for()
+    assert page.get_by_text("may never reach").count() == 0
+    page.get_by_role("button", name=re.compile("^node1: .*raise_count")).click()
+    page.get_by_text("1 of 1", exact=True).wait_for()
+    assert page.wrong == again.wrong == []
+
+
+@pytest.mark.external("chromium")
+def test_history_and_links_restore_the_settings_and_the_verdict(opened):
+    page, _ = opened((ROOT / "spec/broken/vote_forgotten.elect").read_text())
+    page.locator("#verdict.violated").wait_for()
+    go_to_step(page, 2)
+    link = page.url
+    page.locator("#steps button").first.click()
+    page.get_by_text("3 of 3", exact=True).wait_for()
+    page.locator("#assumed").click()
+    restart = page.get_by_role("checkbox", name="restart")
+    for go_there in (page.go_back, lambda: page.goto(link)):
+        restart.click()
+        page.locator("#verdict.holds", has_text="faults: none").wait_for()
+        sync_api.expect(restart).to_be_focused()
+        page.keyboard.press("Home")
+        page.locator(".where", has_text=re.compile("^0 of")).wait_for()
+        go_there()
+        page.locator("#verdict.violated", has_text="Counterexample found").wait_for()
+        assert (restart.is_checked(), page.locator(".where").inner_text()) == (True, "2 of 7")
+    assert page.wrong == []
+
+
+@pytest.mark.external("chromium")
+def test_check_shows_its_sizes_outlives_find_and_reports_a_stopped_server(opened, explored):
+    page, _ = opened(ENDLESS)
+    page.locator("#sizes li", has_text="2 nodes").wait_for()
+    page.get_by_label("Find a state where").fill("exists n in node: n.count == 2")
+    page.keyboard.press("Enter")
+    page.locator("#told", has_text="found").wait_for()
+    page.get_by_role("button", name="Stop").click()
+    page.get_by_role("button", name="Check again").click()
+    page.locator("#sizes li", has_text="2 nodes").wait_for()
+    explored.processes[0].send_signal(signal.SIGINT)
+    page.locator("#verdict.wrong", has_text="stopped").wait_for()
+    explored.processes[0].wait(30)
+
+
+@pytest.mark.external("chromium")
+def test_reloaded_counterexample_keeps_its_conclusion_and_odd_links_get_a_message(opened, browser, tmp_path):
+    page, file = opened(FAILING["second check"])
+    page.locator("#verdict.violated").wait_for()
+    go_to_step(page, 1)
+    link = page.url
+    assert browser.new_context().request.get(link).status == 403
+    for tab in (page, open_tab(page, link)):
+        tab.reload()
+        tab.get_by_text("1 of 2", exact=True).wait_for()
+        with tab.expect_download() as download:
+            tab.get_by_role("button", name="Save as HTML").click()
+        download.value.save_as(tmp_path / "saved.html")
+        saved = open_page(browser, (tmp_path / "saved.html").as_uri())
+        assert (saved.locator(".verdict.violated").count(), saved.locator(".why").count()) == (1, 1)
+    file.write_text(SOUND)
+    for address, message in ((link, "different version of the spec"), (link + "!", "invalid")):
+        tab = open_tab(page, address)
+        tab.locator("#verdict.holds").wait_for()
+        assert message in tab.locator("#told").inner_text()
+
+
+@pytest.mark.external("chromium")
+def test_built_in_spec_can_be_downloaded_at_once(browser, explored):
+    page = open_page(browser, explored("vote_forgotten"))
+    with page.expect_download() as download:
+        page.get_by_role("button", name="Download spec").click()
+    assert download.value.path().read_text() == (ROOT / "spec/broken/vote_forgotten.elect").read_text()

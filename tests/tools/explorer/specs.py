@@ -7,3 +7,24 @@ from oneleader.tools.explorer.settings import Settings
 
 def settings(name: str, **words: str) -> Settings:
     return Settings(name=name, text=read_text(list_builtin_specs()[name]), **words)
+
+
+SOUND = """protocol counter
+
+process node:
+    count: nat = 0
+
+action raise_count:
+    count := count + 1
+
+check first: 1 node, count <= 2
+check second: 2 nodes, count <= 2
+"""
+FAILING = {
+    "second check": SOUND + "safety alone: size({n in node if n.count > 0}) < 2\n",
+    "beyond the bounds": SOUND + "safety small: count < 4\n",
+    "dead code": SOUND + "action idle if count < 0:\n    count := 0\n",
+    "never reached": SOUND + "reachable negative: exists n in node: n.count < 0\n",
+    "vacuous": SOUND + "safety empty: count < 0 implies count == 7\n",
+}
+"""Specs that `check` rejects, although the first size of their first check has no counterexample."""

@@ -6,7 +6,7 @@ from msgspec.structs import replace
 from oneleader.tools.explorer.permalink import decode_permalink, encode_permalink
 from oneleader.tools.explorer.server import RunRequest, run_of
 from oneleader.tools.explorer.settings import Settings, build_setup
-from oneleader.tools.explorer.tasks import check_setup
+from oneleader.tools.explorer.verdict import check_spec
 from tests.support.commands import run_cli
 
 TEXT = """protocol zones
@@ -36,7 +36,7 @@ def test_chosen_constants_set_the_size_and_appear_beside_the_role():
 
 
 def test_counterexample_replays_with_its_constants_without_restricting_the_next_check():
-    found = check_setup(build_setup(SETTINGS), lambda _: None)
+    found = check_spec(SETTINGS, lambda _: None)
     settings = replace(SETTINGS, run_given=found.run_given)
     assert run_of(RunRequest(settings=settings, keys=found.keys)).stuck is None
     assert build_setup(settings).options.given == ()

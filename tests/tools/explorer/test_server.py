@@ -8,10 +8,13 @@ import httpx
 import pytest
 import uvicorn
 
+from oneleader.tools.explorer.access import Access
 from oneleader.tools.explorer.server import InitialData, create_application
 from tests.tools.explorer.specs import settings
 
 pytestmark = pytest.mark.slow
+
+ACCESS = Access()
 
 
 class Page(httpx.Client):
@@ -31,13 +34,14 @@ def page() -> Iterator[Page]:
     with socket.create_server(("127.0.0.1", 0)) as listening:
         port = listening.getsockname()[1]
         app = create_application(
-            InitialData(settings=settings("vote_forgotten"), language={}), save, lambda: "there", port
+            InitialData(settings=settings("vote_forgotten"), language={}), save, lambda: "there", port, ACCESS
         )
         server = uvicorn.Server(uvicorn.Config(app, log_level="warning"))
         thread = Thread(target=server.run, kwargs={"sockets": [listening]})
         thread.start()
         with Page(base_url=f"http://127.0.0.1:{port}", timeout=60) as client:
             client.written = written
+            client.get("/", params={"secret": ACCESS.secret})
             yield client
         server.should_exit = True
         thread.join()
@@ -72,6 +76,21 @@ def test_cross_origin_requests_are_rejected(page: Page, headers: dict[str, str])
     for answer in (page.get("/begin", headers=headers), page.post("/file", headers=headers, json={})):
         assert answer.status_code == 403
     assert page.written == []
+
+
+@pytest.mark.parametrize("secret", [None, "", "0" * 32, "é"])
+def test_client_without_the_secret_gets_nothing(page: Page, secret: str | None) -> None:
+    cookie = {} if secret is None else {"cookie": f"oneleader-{page.base_url.port}={secret}".encode()}
+    with httpx.Client(base_url=page.base_url, headers=cookie, params={"secret": secret}) as other:
+        answers = [other.get(path) for path in ("/", "/app.js", "/begin", "/saved")]
+        answers += [other.post(path, json={"text": "new", "before": "old"}) for path in ("/file", "/work")]
+    assert {(answer.status_code, "set-cookie" in answer.headers) for answer in answers} == {(403, False)}
+    assert page.written == []
+
+
+def test_address_for_the_browser_works_only_once(page: Page) -> None:
+    address = page.base_url.copy_with(params={"secret": ACCESS.ticket})
+    assert [httpx.get(address).status_code for _ in range(2)] == [200, 403]
 
 
 def test_server_returns_run_and_next_steps(page: Page) -> None:

@@ -5,14 +5,12 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from oneleader.modelcheck.render.verdict_json import verdict_to_json
+from oneleader import api
 from oneleader.modelcheck.render.verdict_schema import VerdictFile
-from oneleader.modelcheck.search.options import EngineKind, EngineOptions
-from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.spec.source import Source
-from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.lsp.check_results import extract_findings
 from oneleader.tools.lsp.document import read
+
+pytestmark = pytest.mark.slow
 
 SPEC = """\
 protocol switch
@@ -33,10 +31,9 @@ check quick: 1 node
 
 def list_marked_diagnostics(text: str) -> list[tuple[str, str]]:
     """Return the marked parts of the text, each with the first line of its diagnostic."""
-    protocol, _ = check(Source("/somewhere/else.elect", text))
-    verdict = run_check(protocol, protocol.checks[0], Options(choice=EngineOptions(EngineKind.PYTHON)))
+    document = api.check(api.parse(text, "/somewhere/else.elect"), jobs=1).to_json()
     reading = read(text)
-    told = extract_findings(msgspec.convert(verdict_to_json(verdict), VerdictFile), reading)
+    told = extract_findings([msgspec.convert(document, VerdictFile)], reading)
     return [(reading.names.text(one.span), one.message) for one in told]
 
 

@@ -11,6 +11,7 @@ import pytest
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.formatting.format import format_source
 from oneleader.spec.source import Source
+from tests.tools.explorer.specs import FAILING
 from tests.tools.lsp.editor import PATIENCE, Editor, ResponseError, editing
 from tests.tools.lsp.texts import SMALL
 
@@ -109,6 +110,20 @@ def test_a_check_finds_the_counterexample_and_opens_it(tmp_path: Path) -> None:
         assert said.endswith("Add a line such as `check quick: 3 nodes, term <= 2, seen <= 2`.")
     with pytest.raises((URLError, ConnectionResetError)):  # refused, or cut off while it ends
         urlopen(shown["uri"], timeout=PATIENCE)
+
+
+@pytest.mark.parametrize(
+    ("name", "place_of"), [("second check", "alone"), ("beyond the bounds", "small"), ("vacuous", "empty")]
+)
+def test_first_lens_gives_the_verdict_of_plain_check(name: str, place_of: str, tmp_path: Path) -> None:
+    uri, text = (tmp_path / "counter.elect").as_uri(), FAILING[name]
+    with editing(tmp_path) as editor:
+        editor.open(uri, text)
+        editor.problems(uri, 1)
+        run(editor, uri, "check first")
+        assert ": violated. " in editor.wait_for("window/showMessage")["message"]
+        errors = [problem for problem in editor.problems(uri, 1) if problem["source"].endswith(" check")]
+        assert [error["range"]["start"]["line"] for error in errors] == [place(text, place_of)[0]]
 
 
 def test_running_check_can_be_stopped(tmp_path: Path) -> None:

@@ -1,32 +1,69 @@
 // The explorer's entry point. It holds the current spec and run, and handles changes to both.
-import { claims } from "./claims.js";
+import { claims, explanation } from "./claims.js";
 import { editor } from "./editor.js";
 import { make } from "./elements.js";
 import { map } from "./map.js";
+import { messages } from "./messages.js";
 import { player } from "./player.js";
-import { ask, why, work } from "./server.js";
+import { ask, job, why } from "./server.js";
 import { menu, steps } from "./steps.js";
+import { drawTable, labelSizes } from "./table.js";
 import { world } from "./world.js";
 
 const PAUSE = 250;  // milliseconds after the last keystroke before the spec is analyzed
+const OVERRIDES = { within: "", network: "", faults: "", timed: "", given: "" };
+const STYLES = { "holds within bounds": "holds", violated: "violated", unknown: "unknown" };
 const element = (id) => document.getElementById(id);
+
+// The secret is in a cookie by now, and no link may carry it.
+history.replaceState(history.state, "", location.pathname + location.hash);
 
 const begun = await ask("begin");
 let settings = begun.settings;  // the current model settings, including the spec's text
 let keys = [];  // the keys of the run's steps; null if the run cannot be stepped through
+let trace = "";  // the run as a trace file, if it has no keys and is no recording
+let runBasis = "";  // the basis of the run, if it has no keys
 let own = false;  // whether the user has taken a step or opened a shared run
+let result = null;  // the result of the check of the current spec and settings, once it is known
 let offered = [], about = "", saved = begun.settings.text, spec = null;
+
+// Everything that a verdict depends on.
+const basis = () => JSON.stringify([settings.text, ...Object.keys(OVERRIDES).map((name) => settings[name])]);
 
 // Status messages ---------------------------------------------------------------------------------------------------
 
-function tell(text, failed = false) {
-    element("told").textContent = text;
-    element("told").classList.toggle("wrong", failed);
-}
+const tell = messages(element("told"));
+const button = (label, onclick) => make("button", { type: "button", onclick }, label);
 
 function verdict(text, state) {
     element("verdict").replaceChildren(...[text].flat());
     element("verdict").className = state;
+}
+
+// Show the result of the check, and the reasons for it or for the end of the run.
+function announce() {
+    const ending = stage.run?.ending;
+    const details = result && !result.run && result.details.length
+        ? [make("h2", {}, "Never reached"), make("ul", {}, ...result.details.map((line) => make("li", {}, line)))]
+        : [];
+    element("why").replaceChildren(...details, ...explanation(ending));
+    element("why").hidden = !element("why").hasChildNodes();
+    if (!result) return;
+    const scope = result.narrowed
+        ? [` Checked only with these settings: ${result.narrowed}. `, spec.rows.length ? button("Check the whole spec", widen) : ""]
+        : [];
+    if (result.run) {
+        const found = result;
+        verdict([
+            `Counterexample found: ${found.run.ending.verdict}${scope.length ? "." : " "}`, ...scope,
+            button("Replay", () => { own = false; watch(found); stage.play(); }),
+            found.keys === null ? "" : button("Which faults cause it?", () => causes(found)),
+        ], "violated");
+    } else if (ending?.violation && result.answer !== "violated") {
+        verdict([`The run below is a counterexample that the check does not cover: ${ending.verdict}.`, ...scope], "violated");
+    } else {
+        verdict([result.headline + (scope.length ? "." : ""), ...scope], STYLES[result.answer]);
+    }
 }
 
 // The run -----------------------------------------------------------------------------------------------------------
@@ -48,14 +85,21 @@ function point(what) {
 }
 
 let asked = 0;
-async function moved(frame, at) {
+let addressed = Promise.resolve();  // settles once the page's address is that of the current step
+function moved(frame, at) {
     listed.shown(frame, stage.run);
     text.ran(frame.lines);
     if (about) point("");
-    const question = ++asked;
+    addressed = offer(++asked, at);
+}
+
+async function offer(question, at) {
+    const record = (address) => history.replaceState({ own }, "", location.pathname + (address && `#${address}`));
     if (keys === null) {
         offered = [];
         possible.nothing("This run can only be replayed. You cannot choose different steps.");
+        const address = trace && await ask("link", { settings, trace, at });
+        if (question === asked && typeof address === "string") record(address);
         return;
     }
     const found = await ask("steps", { settings, keys, at });
@@ -65,97 +109,147 @@ async function moved(frame, at) {
         return;
     }
     offered = found.steps;
-    history.replaceState(null, "", `#${found.address}`);
+    record(found.address);
     possible.shown(offered, keys[at]);
 }
 
 async function take(key) {
-    history.pushState(null, "", location.hash);
+    history.pushState(history.state, "", location.href);
     own = true;
-    await follow([...keys.slice(0, stage.at), key]);
+    const refusal = await follow([...keys.slice(0, stage.at), key]);
+    if (refusal) tell("run", refusal, true);
     if (document.activeElement === document.body) stage.focus();
 }
 
-let openedRuns = 0;
+let shownRuns = 0;
 
-// Take the steps with these keys, as far as they are enabled.
-async function follow(wanted, at = Infinity) {
-    const openedBefore = openedRuns;
-    const found = await ask("run", { settings, keys: wanted });
-    if (openedBefore !== openedRuns) return true;  // A late reply must not replace a run that was opened meanwhile.
-    if (found.what === "refused") {
-        verdict(why(found), "wrong");
-        return false;
-    }
+function display(found, at) {
+    shownRuns++;
     keys = found.keys;
+    trace = found.trace ?? "";
+    runBasis = basis();
+    tell("run");
     stage.shown(found.run, at);
-    tell(found.stuck ? `The run stops after step ${keys.length}. The next step, “${found.stuck[0]}”, cannot be taken: ${found.stuck[1]}.` : "");
-    return true;
+    if (spec) chosen.shown(spec, settings);
+    announce();
+}
+
+// Take the steps with these keys, as far as they are enabled. Return the reason if there is no run at all.
+async function follow(wanted, at = Infinity) {
+    const request = ++shownRuns;
+    const found = await ask("run", { settings, keys: wanted });
+    if (request !== shownRuns) return "";  // A late reply must not replace a run that was requested after it.
+    if (found.what === "refused") return why(found);
+    display(found, at);
+    if (found.stuck) tell("run", `The run stops after step ${keys.length}. The next step, “${found.stuck[0]}”, cannot be taken: ${found.stuck[1]}.`);
+    return "";
+}
+
+// Show the run that a search has found.
+function watch(found, at = 0) {
+    settings = { ...settings, run_within: found.within, run_given: found.run_given };
+    display(found, at);
 }
 
 // The spec ----------------------------------------------------------------------------------------------------------
 
 const text = editor(element("editor"), {
     executed: element("executed"),
-    text: settings.text, words: begun.language, save, format: formatted,
+    text: settings.text, words: begun.language, format: formatted,
     changed: (now) => { settings = { ...settings, text: now }; later(); },
     complete: async (now, line, column) => {
         const found = await ask("complete", { text: now, line, column });
         return Array.isArray(found) ? found : [];
     },
 });
-const chosen = world(element("settings"), element("assumed"), (words) => { settings = { ...settings, ...words }; look(); });
+const chosen = world(element("settings"), element("assumed"), choose);
 
-let waiting = 0;
-function later() {
-    clearTimeout(waiting);
-    waiting = setTimeout(look, PAUSE);
-    element("write").disabled = settings.text === saved;
+function choose(overrides) {
+    const isResized = overrides.within !== settings.within || overrides.given !== settings.given;
+    settings = { ...settings, ...overrides, ...(isResized ? { run_within: "", run_given: "" } : {}) };
+    look();
 }
 
-let looks = 0;
+function widen() {
+    choose(OVERRIDES);
+}
+
+let looks = 0, waiting = 0;
+let checkedBasis = null;  // the basis of the result, or of the check that is on its way
+
+// Drop the result, which is about another text or other settings.
+function forget() {
+    clearTimeout(waiting);
+    looks++;
+    checking.stop();
+    result = checkedBasis = null;
+    labelSizes(element("sizes"), []);
+    drawTable(element("table"), []);
+    element("report").textContent = "";
+    verdict("checking", "busy");
+    announce();
+}
+
+function later() {
+    forget();
+    waiting = setTimeout(look, PAUSE);
+    tell("saved");
+    tell("format");
+    element("write").disabled = Boolean(begun.file) && settings.text === saved;
+}
+
 async function look() {
-    const question = ++looks;
+    forget();
+    checkedBasis = basis();
+    const question = looks;
     const found = await ask("spec", settings);
     if (question !== looks) return;
-    spec = found;
     text.problems(found.problems ?? []);
     const errors = (found.problems ?? []).filter((one) => one.code.startsWith("E"));
     if (found.what === "refused" || errors.length) {
-        searching?.abort();
         verdict(found.error || `${errors.length} error${errors.length > 1 ? "s" : ""} in the spec, line ${errors[0].line}: ${errors[0].message}`, "wrong");
         return;
     }
+    spec = found;
     chosen.shown(found, settings);
     const wanted = found.properties.filter(([, kind]) => kind === "reachable").map(([name]) => make("option", { value: name }));
     element("goals").replaceChildren(...wanted);
-    if (keys !== null && !(await follow(keys, own ? stage.at : 0))) {
-        searching?.abort();
-        return;
+    if (keys === null && runBasis !== basis()) {  // Such a run cannot be adapted to a change.
+        keys = [];
+        own = false;
     }
-    await check();
+    const isCurrent = keys === null || (stage.run && runBasis === basis());
+    const refusal = isCurrent ? "" : await follow(keys, own ? stage.at : 0);
+    if (question !== looks) return;
+    if (refusal) verdict(refusal, "wrong");
+    else await check();
 }
 
 async function formatted() {
     const found = await ask("format", settings);
     if (typeof found === "string") text.text = found;
-    else tell(why(found), true);
+    else tell("format", why(found), true);
 }
 
 async function save() {
+    const written = settings.text;
     if (!begun.file) {  // a built-in spec, so the edits are saved as a copy
-        download(settings.text, "text/plain", `${name()}.elect`);
+        download(written, "text/plain", `${name()}.elect`);
         return;
     }
-    const problem = await ask("file", { text: settings.text, before: saved });
-    if (problem) {
-        tell(typeof problem === "string" ? problem : why(problem), true);
-        return;
-    }
-    saved = settings.text;
-    element("write").disabled = true;
-    tell(`Saved ${begun.file}.`);
+    const problem = await ask("file", { text: written, before: saved });
+    tell("file", typeof problem === "string" ? problem : why(problem), true);
+    if (problem) return;
+    saved = written;
+    element("write").disabled = settings.text === saved;
+    if (settings.text === saved) tell("saved", `Saved ${begun.file}.`);
 }
+
+addEventListener("keydown", (event) => {
+    if (event.key.toLowerCase() !== "s" || !(event.ctrlKey || event.metaKey) || event.shiftKey || event.altKey) return;
+    event.preventDefault();
+    save();
+});
 
 addEventListener("beforeunload", (event) => {
     if (settings.text !== saved) event.preventDefault();
@@ -165,109 +259,96 @@ addEventListener("beforeunload", (event) => {
 addEventListener("focus", async () => {
     if (!begun.file || settings.text !== saved) return;
     const there = await ask("saved");
-    if (typeof there !== "string" || there === saved) return;
+    if (typeof there !== "string" || there === saved || settings.text !== saved) return;
     saved = there;
     text.text = there;
 });
 
 // Searches ----------------------------------------------------------------------------------------------------------
 
-let searching = null;
-async function search(task, told) {
-    searching?.abort();
-    const mine = searching = new AbortController();
-    try {
-        const found = await work({ ...task, settings }, told, mine.signal);
-        return mine === searching ? found : null;
-    } catch {
-        return null;  // a newer search has replaced this one
-    } finally {
-        if (mine === searching) searching = null;
-    }
-}
-
-const stop = () => make("button", { type: "button", onclick: () => { searching?.abort(); verdict("check stopped", "unknown"); } }, "Stop");
+const checking = job(), searching = job(), mapping = job();
 
 async function check() {
-    verdict(["checking ", stop()], "busy");
-    const found = await search({ kind: "check" }, (now) => verdict([`${now} `, stop()], "busy"));
+    const again = button("Check again", look);
+    const stop = button("Stop", () => { checking.stop(); verdict(["The check was stopped. ", again], "unknown"); });
+    const activity = make("span", {}, "checking"), passed = new Map();
+    verdict([activity, " ", stop], "busy");
+    const found = await checking.run({ kind: "check", settings }, (progress) => {
+        activity.textContent = progress.text;
+        if (progress.passed) labelSizes(element("sizes"), [...passed.set(progress.passed.size, progress.passed).values()]);
+    });
     if (!found) return;
     if (found.what === "refused") {
-        verdict(why(found), "wrong");
+        verdict([`${why(found)} `, again], "wrong");
         return;
     }
+    result = found;
+    labelSizes(element("sizes"), found.sizes);
+    drawTable(element("table"), found.table);
     element("report").textContent = found.report;
-    if (!found.run) {
-        verdict(found.answer === "holds within bounds" ? "holds within bounds" : `${found.answer}: ${found.headline}`, found.answer === "unknown" ? "unknown" : found.answer === "violated" ? "violated" : "holds");
-        return;
-    }
-    const show = () => { own = false; watch(found); stage.play(); };
-    verdict([
-        `Counterexample found: ${found.run.ending.verdict} `,
-        make("button", { type: "button", onclick: show }, "Replay"),
-        found.keys === null ? "" : make("button", { type: "button", onclick: () => causes(found.property) }, "Which faults cause it?"),
-    ], "violated");
-    if (!own) watch(found);
+    const isShown = JSON.stringify([found.keys, found.trace]) === JSON.stringify([keys, trace]);
+    if (found.run && !own) watch(found, isShown ? stage.at : 0);
+    else announce();
 }
 
-// Play the run that a search found, from its first step.
-function watch(found, at = 0) {
-    if (found.keys !== null) settings = { ...settings, run_given: found.run_given };
-    if (found.keys !== null && found.within && found.within !== (settings.within || spec?.rows[0])) {
-        settings = { ...settings, within: found.within };
-        if (spec) chosen.shown(spec, settings);
+// Return the result of a search, unless the spec or the settings have changed in the meantime.
+async function search(task) {
+    const before = basis();
+    tell("search", "searching");
+    const found = await searching.run({ settings, ...task }, (progress) => tell("search", progress.text));
+    if (!found) return null;
+    if (before !== basis()) {
+        tell("search", "The spec or the settings have changed, so the result of the search was dropped.");
+        return null;
     }
-    keys = found.keys;
-    stage.shown(found.run, at);
+    tell("search", found.what === "refused" ? why(found) : found.headline, found.what === "refused");
+    return found;
 }
 
-async function causes(name) {
-    const found = await search({ kind: "causes", goal: name }, (now) => tell(now));
-    if (found) tell(found.what === "refused" ? why(found) : found.headline, found.what === "refused");
+function causes(found) {
+    search({ kind: "causes", goal: found.property, settings: { ...settings, run_within: found.within, run_given: found.run_given } });
 }
 
 element("goal").addEventListener("submit", async (event) => {
     event.preventDefault();
-    tell("searching");
-    const found = await search({ kind: "find", goal: element("there").value }, (now) => tell(now));
-    if (!found) return;
-    tell(found.what === "refused" ? why(found) : found.headline, found.what === "refused");
-    if (found.run) {
-        own = true;
-        history.pushState(null, "", location.hash);
-        watch(found, Infinity);
-    }
+    const found = await search({ kind: "find", goal: element("there").value });
+    if (!found?.run) return;
+    history.pushState(history.state, "", location.href);
+    own = true;
+    watch(found, Infinity);
 });
 
 const states = map(element("folds"), element("states"), survey);
 async function survey() {
+    mapping.stop();
     if (!element("map").open) return;
     states.told("exploring all states");
-    const found = await search({ kind: "map", goal: states.folds, keys: keys ?? [] }, (now) => states.told(now));
-    if (!found) states.told("Another search interrupted this one. Close and reopen this panel.");
-    else if (found.what === "refused") states.told(why(found));
-    else states.shown(found);
+    const found = await mapping.run({ kind: "map", settings, goal: states.folds, keys: keys ?? [] }, (progress) => states.told(progress.text));
+    if (found?.what === "refused") states.told(why(found));
+    else if (found) states.shown(found);
 }
 element("map").addEventListener("toggle", survey);
 
 // Saving and loading ------------------------------------------------------------------------------------------------
 
 element("share").addEventListener("click", async () => {
+    if (keys === null && !trace) {
+        tell("share", "A recorded run has no link. Save it as HTML instead.");
+        return;
+    }
+    await addressed;
     try {
         await navigator.clipboard.writeText(location.href);
-        tell("Link copied. It opens this step while `oneleader explore` is running on the same spec.");
+        tell("share", "Link copied. It opens this step while `oneleader explore` is running on the same spec.");
     } catch {
-        tell(`Copy this link to the current step: ${location.href}`);
+        tell("share", "The link to this step is in the address bar. Copy it from there.");
     }
 });
 
 element("keep").addEventListener("click", async () => {
     const page = await ask("page", stage.run);
-    if (typeof page !== "string") {
-        tell(why(page), true);
-        return;
-    }
-    download(page, "text/html", `${name()}.html`);
+    tell("share", typeof page === "string" ? "" : why(page), true);
+    if (typeof page === "string") download(page, "text/html", `${name()}.html`);
 });
 
 function name() {
@@ -287,52 +368,66 @@ element("files").addEventListener("change", async () => {
     if (!files.length) return;
     const found = await ask("open", { settings, files });
     if (found.what === "refused") {
-        tell(why(found), true);
+        tell("open", why(found), true);
         return;
     }
     show(found);
-    tell(found.run.ending?.verdict ?? "");
+    tell("open", found.run.ending?.verdict);
+    if (checkedBasis !== basis()) await look();
 });
 
 // Open a run from files, with the settings that produced it.
 function show(found) {
-    openedRuns++;
     own = true;
-    keys = found.keys;
-    if (found.settings) settings = found.settings;
-    if (spec) chosen.shown(spec, settings);
-    stage.shown(found.run, 0);
+    if (found.settings) settings = { ...found.settings, within: found.settings.within || settings.within, text: settings.text };
+    display(found, 0);
 }
 
 element("write").addEventListener("click", save);
 
+// Show the run and the settings in the page's address. Return whether it has any.
 async function visit() {
     if (location.hash.length < 2) return false;
+    asked++;  // A late reply must not replace the address.
+    // Only this page's own entries in the history say whether the user has chosen their run.
+    const isOwn = history.state?.own ?? true;
     const found = await ask("address", location.hash.slice(1));
     if (found.what === "refused") {
-        tell(why(found), true);
+        tell("link", why(found), true);
         return false;
     }
-    const { within, network, faults, timed, given, run_given } = found;
-    settings = { ...settings, within, network, faults, timed, given, run_given };
-    keys = found.keys;
-    own = true;
-    await follow(found.keys, found.at);
-    if (spec && found.spec !== spec.sha256) tell("This link was made for a different version of the spec. Its steps were replayed as far as possible.");
+    const { within, network, faults, timed, given, run_within, run_given } = found;
+    settings = { ...settings, within, network, faults, timed, given, run_within, run_given };
+    own = isOwn;
+    if (checkedBasis !== basis()) forget();
+    const isOtherSpec = found.spec !== (await ask("spec", settings)).sha256;
+    let refusal = "";
+    if (found.trace) {
+        const opened = await ask("open", { settings, files: [["the link", found.trace]] });
+        if (opened.what === "refused") refusal = why(opened);
+        else display({ run: opened.run, keys: null, trace: found.trace }, found.at);
+    } else {
+        refusal = await follow(found.keys, found.at);
+    }
+    const warning = isOtherSpec ? `This link was made for a different version of the spec.${refusal ? "" : " Its steps were replayed as far as possible."}` : "";
+    tell("link", own ? `${warning} ${refusal}`.trim() : "", true);
+    if (refusal) {
+        keys = [];
+        runBasis = "";
+        own = false;
+        checkedBasis = null;
+    }
     return true;
 }
-addEventListener("popstate", visit);
+
+addEventListener("popstate", async () => {
+    if (await visit() && checkedBasis !== basis()) await look();
+});
 
 element("title").textContent = settings.name.replace(/.*[\\/]/, "");
 document.title = `${element("title").textContent} - Oneleader`;
-element("write").disabled = true;
+element("write").disabled = Boolean(begun.file);
 if (!begun.file) element("write").textContent = "Download spec";
-if (begun.problem) tell(begun.problem, true);
-if (begun.run) {
-    own = true;
-    keys = begun.keys;
-    stage.shown(begun.run, 0);
-} else {
-    await visit();
-}
+tell("file", begun.problem, true);
+if (!(await visit()) && begun.opened) show(begun.opened);
 await look();

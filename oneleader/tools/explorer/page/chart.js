@@ -24,17 +24,19 @@ export function isMerged(run, number) {
 }
 
 function row(frame, before, names, at, width) {
-    const shown = (before ?? frame).processes;
+    const isAftermath = frame.kind === "aftermath";
+    const shown = (isAftermath ? frame : before ?? frame).processes;
     const picture = draw("svg", { class: "lines", width, height: "100%", "aria-hidden": "true" },
         ...names.map((name) => lifeline(shown[name], at.get(name), frame.processes[name].token !== null)),
         frame.arrow ? arrowInRow(frame.arrow, at) : null,
         frame.actor && at.has(frame.actor) ? draw("circle", { class: frame.fault ? "act fault" : "act", cx: at.get(frame.actor), cy: HEAD, r: 4.5 }) : null);
     const small = arrowed([...frame.changes, ...frame.sends].join(", "));
     return [
-        make("span", { class: "step" }, frame.number ? String(frame.number) : ""),
+        make("span", { class: "step" }, frame.number && !isAftermath ? String(frame.number) : ""),
         make("span", { class: "picture", style: `width:${width}px` }, picture),
         make("span", { class: "words" },
-            make("span", { class: frame.fault ? "title fault" : "title" }, frame.elapsed ?? frame.title),
+            make("span", { class: frame.fault ? "title fault" : "title" }, frame.elapsed ?? frame.title,
+                frame.is_key ? make("span", { class: "key" }) : null),
             small ? make("span", { class: "small" }, small) : null,
             ...frame.notes.map((note) => make("span", { class: `note ${note.tone}` }, note.text))),
     ];
@@ -53,7 +55,8 @@ export function chart(root, run, go) {
         draw("defs", {}, draw("marker", { id: "row-head", viewBox: "0 0 10 10", refX: 8, refY: 5, markerWidth: 7, markerHeight: 7, orient: "auto-start-reverse" },
             draw("path", { d: "M0 0 L10 5 L0 10 Z" }))));
     const ends = [...run.frames.keys()].filter((number) => !isMerged(run, number));  // the last frame of each row
-    const rows = ends.map((number, place) => make("li", { class: run.loop === ends[place - 1] ? "for-ever" : null },
+    const rows = ends.map((number, place) => make("li", { class: run.loop === ends[place - 1] || run.frames[number].kind === "aftermath" ? "for-ever" : null },
+        run.loop === ends[place - 1] ? make("p", { class: "repeats" }, "The following steps repeat forever:") : null,
         make("button", { type: "button", onclick: () => go(number) }, ...row(run.frames[number], run.frames[number - 1], names, at, width))));
     const list = make("ol", { class: "chart", tabindex: -1 }, ...rows);
     root.replaceChildren(marker, heads, list);
@@ -61,12 +64,12 @@ export function chart(root, run, go) {
         shown(number) {
             const current = ends.findIndex((end) => end >= number);
             for (const [place, item] of rows.entries()) {
-                item.firstChild.setAttribute("aria-current", place === current ? "step" : "false");
+                item.lastChild.setAttribute("aria-current", place === current ? "step" : "false");
                 item.classList.toggle("later", place > current);
             }
             const item = rows[current];
             if (list.scrollHeight > list.clientHeight) {
-                list.scrollTop = item.offsetTop - list.clientHeight / 2 + item.clientHeight / 2;
+                list.scrollTop = item.offsetTop - Math.max(list.clientHeight - item.clientHeight, 0) / 2;
             }
         },
     };

@@ -31,6 +31,16 @@ function sortByUrgency(frame, run) {
     return [...frame.claims].sort((one, other) => rank(one) - rank(other));
 }
 
+// The heading and the reasons of a run's conclusion, or nothing if it has none.
+export function explanation(ending) {
+    if (!ending?.reasons.length) return [];
+    return [
+        make("h2", {}, ending.violation ? "Why the run violates the property" : "Explanation"),
+        ending.text ? make("p", {}, make("code", {}, ending.text)) : "",
+        make("ul", {}, ...ending.reasons.map((reason) => make("li", {}, reason))),
+    ];
+}
+
 // Expanded properties stay expanded across frames. A property that becomes false expands automatically.
 export function claims(root) {
     const chosen = new Map();

@@ -40,7 +40,7 @@ function coloured(words) {
     });
 }
 
-export function editor(root, { executed, text, words, changed, complete, save, format }) {
+export function editor(root, { executed, text, words, changed, complete, format }) {
     const view = new EditorView({
         parent: root,
         state: EditorState.create({
@@ -59,7 +59,6 @@ export function editor(root, { executed, text, words, changed, complete, save, f
                     }],
                 }),
                 keymap.of([
-                    { key: "Mod-s", preventDefault: true, run: () => { save(); return true; } },
                     { key: "Shift-Alt-f", preventDefault: true, run: () => { format(); return true; } },
                     indentWithTab, ...completionKeymap, ...lintKeymap, ...searchKeymap, ...historyKeymap, ...defaultKeymap,
                 ]),

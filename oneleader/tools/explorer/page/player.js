@@ -7,7 +7,7 @@ import { stateTables } from "./state.js";
 const BETWEEN = 1100;  // milliseconds from one step to the next
 
 function typing(target) {
-    return target.closest?.("input, textarea, select, [contenteditable], .cm-editor") !== null;
+    return Boolean(target.closest?.("input:not([type=checkbox]), textarea, select, [contenteditable], .cm-editor"));
 }
 
 // `moved` is called with the current frame and its number. `pick` is passed to the stage. `keys` is the element that
@@ -62,8 +62,8 @@ export function player(root, { moved = () => {}, pick = null, keys = root.ownerD
         variables.hidden = !frame.state;  // The runs in a report have no tables.
         if (frame.state) tables.replaceChildren(...stateTables(frame, run.frames[at - 1]));
         slider.value = at;
-        where.textContent = `${frame.number} of ${run.frames[run.frames.length - 1].number}`;
-        said.textContent = [frame.elapsed ?? frame.title, ...frame.notes.map((note) => note.text)].join(": ");
+        where.textContent = `${frame.kind === "aftermath" ? "after " : ""}${frame.number} of ${run.frames[run.frames.length - 1].number}`;
+        said.textContent = [frame.elapsed ?? frame.title, ...(frame.kind === "aftermath" ? [] : frame.notes.map((note) => note.text))].join(": ");
         moved(frame, at);
     }
 

@@ -1,5 +1,5 @@
 // The full view of one run: the player, the values of the properties, and the spec lines that ran.
-import { claims } from "./claims.js";
+import { claims, explanation } from "./claims.js";
 import { make } from "./elements.js";
 import { player } from "./player.js";
 import { text } from "./text.js";
@@ -9,14 +9,11 @@ export function whole(root, run, { keys = document } = {}) {
     const stageRoot = make("section", { "aria-label": "the run" });
     const claimsRoot = make("section", { class: "claims", "aria-label": "properties" });
     const textRoot = make("section", { class: "text", "aria-label": "the spec" });
-    const ending = run.ending;
+    const why = explanation(run.ending);
     root.append(make("main", {},
         make("div", { class: "left" }, stageRoot),
         make("div", { class: "right" },
-            ending && ending.reasons.length
-                ? make("section", { class: "why" }, make("h2", {}, ending.violation ? "Why the run violates the property" : "Explanation"), ending.text ? make("p", {}, make("code", {}, ending.text)) : null,
-                    make("ul", {}, ...ending.reasons.map((reason) => make("li", {}, reason))))
-                : null,
+            why.length ? make("section", { class: "why" }, ...why) : null,
             make("h2", {}, "Properties at the current step"), claimsRoot,
             make("h2", {}, "Spec"), textRoot,
             make("h2", {}, "Assumptions"), make("ul", {}, ...run.assumptions.map((one) => make("li", {}, one))))));

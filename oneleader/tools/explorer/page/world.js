@@ -8,8 +8,13 @@ function kind(fault) {
     return FAULTS.find((one) => fault.startsWith(one)) ?? fault;
 }
 
-function box(name, checked, changed) {
-    return make("label", {}, make("input", { type: "checkbox", name, checked, onchange: changed }), ` ${name}`);
+function box(name, changed) {
+    return make("label", {}, make("input", { type: "checkbox", name, onchange: changed }), ` ${name}`);
+}
+
+// The boxes are updated in place, so that they keep the focus.
+function tick(fieldset, names) {
+    for (const input of fieldset.querySelectorAll("input")) input.checked = names.includes(input.name);
 }
 
 function parts(words) {
@@ -42,19 +47,19 @@ export function world(form, summary, changed) {
             faults: same(chosenFaults, own.faults) ? "" : chosenFaults,
             timed: form.timed.value.trim() === own.time ? "" : form.timed.value.trim(),
         };
-        within = "";
-        tell();
         changed(now);
     }
 
     function tell() {
-        const sizes = within || now.within || form.within.placeholder;
+        const sizes = within || now.within;
         const faultTexts = parts(now.faults || own.faults).map((fault) => descriptions[fault] ?? fault);
         const constants = now.given || (form.given.placeholder && "all constants");
         const settings = [sizes, constants, now.network || own.network, `faults: ${faultTexts.join(", ") || "none"}`];
         summary.textContent = settings.filter(Boolean).join(" · ");
     }
 
+    network.append(...NETWORK.map((name) => box(name, read)));
+    faults.append(...FAULTS.map((name) => box(name, read)));
     form.addEventListener("submit", (event) => event.preventDefault());
     form.within.addEventListener("change", read);
     form.given.addEventListener("change", read);
@@ -64,15 +69,14 @@ export function world(form, summary, changed) {
         // Show the spec's defaults and the user's overrides.
         shown(spec, chosen = now) {
             own = spec.own;
-            within = spec.within;
+            within = chosen.run_within || spec.within;
             descriptions = spec.fault_descriptions;
             now = chosen;
-            form.within.placeholder = spec.rows[0] ?? "3 nodes";
+            form.within.placeholder = spec.rows.length ? "all checks of the spec" : "3 nodes";
             form.within.value = now.within;
             form.querySelector("#rows").replaceChildren(...spec.rows.map((row) => make("option", { value: row })));
-            const there = parts(now.network || own.network), wrong = parts(now.faults || own.faults).map(kind);
-            network.replaceChildren(make("legend", {}, "Network"), ...NETWORK.map((name) => box(name, there.includes(name), read)));
-            faults.replaceChildren(make("legend", {}, "Faults"), ...FAULTS.map((name) => box(name, wrong.includes(name), read)));
+            tick(network, parts(now.network || own.network));
+            tick(faults, parts(now.faults || own.faults).map(kind));
             form.querySelector("#constants").hidden = !spec.given && !now.given;
             form.given.placeholder = spec.given;
             form.given.value = now.given;
