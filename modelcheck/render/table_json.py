@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Annotated
 
 from msgspec import UNSET, UnsetType
@@ -34,7 +35,9 @@ class RowPart(Part):
     cells: list[CellPart]
 
 
-def convert_table(table: Table) -> list[RowPart]:
+def convert_table(table: Table, sizes: Sequence[Size] = ()) -> list[RowPart]:
+    """Return the rows, with a cell for each of `sizes`, or by default for each size that has any."""
+
     def convert(cell: Cell | None, size: Size) -> CellPart:
         sizes = {kind.name: number for kind, number in zip(table.protocol.kinds, size, strict=True)}
         description = describe_size(table.protocol, size)
@@ -47,7 +50,7 @@ def convert_table(table: Table) -> list[RowPart]:
         RowPart(
             name,
             NOT_CHECKED if (mark := table.grade(name)) is None else mark.value,
-            [convert(table.get_cell(name, size), size) for size in table.sizes],
+            [convert(table.get_cell(name, size), size) for size in sizes or table.sizes],
         )
         for name in table.names
     ]

@@ -12,17 +12,21 @@ from importlib.metadata import version as installed
 import msgspec
 
 from oneleader.build_id import describe_build
+from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.native.compilation.build import find_quick_compiler
 from oneleader.modelcheck.proof.trusted.clauses import USER_CLAUSES_HEADING
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.proof.trusted.solvers import z3_version
 from oneleader.modelcheck.render.layout import count
+from oneleader.modelcheck.render.table_json import convert_table
+from oneleader.modelcheck.search.table import Table
+from oneleader.modelcheck.search.verdict import Answer
 from oneleader.report.archive import ENDING
 from oneleader.report.assumptions import define_terms, describe_trusted_base, list_assumptions
 from oneleader.report.changes import build_changes_section
 from oneleader.report.checks import build_check_section
-from oneleader.report.claims import build_claims, list_exclusions
+from oneleader.report.claims import build_claims, has_safety_claim, list_exclusions
 from oneleader.report.clauses import ClauseJustification
 from oneleader.report.collect import CertificateArchive, ReportInputs, build_trace_section
 from oneleader.report.crashes import evaluate_crashes
@@ -48,9 +52,11 @@ from oneleader.report.model import (
 )
 from oneleader.report.mutations import ORDER, MutationResults, convert_mutant
 from oneleader.report.optional_sections import Extras, build_comparison_section, build_simulation_section
+from oneleader.report.overview import build_overview, list_columns
 from oneleader.report.proofs import build_proof_sections
 from oneleader.report.properties import list_property_results
 from oneleader.report.scenario import build_scenario_section
+from oneleader.report.table import require_coverage, tabulate_evidence
 from oneleader.report.tolerance import build_tolerance_section
 
 CHECKS, REFUTATIONS, MISTAKES = "checks", "refutations", "mistakes"
@@ -58,7 +64,7 @@ COMPARISON, SIMULATION, NODE = "comparison", "simulation", "node"
 PARTS = (CHECKS, REFUTATIONS, MISTAKES, COMPARISON, SIMULATION)
 """The optional sections, which are included only on request."""
 FIRST_CHECK = "first-check"
-"""The request to leave out the later checks even if nothing is proved, because the author has limited the time."""
+"""The request to give the later checks only the cheap search for a violation, because the time is limited."""
 
 
 def report_of(
@@ -71,8 +77,8 @@ def report_of(
     run: RunContext = DEFAULT_RUN,
     *,
     counts_crashes: bool = True,
-) -> Report:
-    """Build the report.
+) -> tuple[Report, Table]:
+    """Build the report, and return it with the table from which its verdict comes.
 
     `wanted` names the requested sections, and `impossible` maps unavailable ones to the reason. `given` holds the
     arguments of `--given`. The settings in `author` must be those of the evidence's deployment.
@@ -81,11 +87,13 @@ def report_of(
     protocol = evidence.protocol
     source = protocol.source
     node = extras.node
-    claims = build_claims(evidence, version)
-    holds = claims[0].standing.holds
+    table = tabulate_evidence(evidence)
+    # A design is described even if some cells are open, because its results are still true.
+    holds = table.answer is Answer.HOLDS or (table.answer is Answer.UNKNOWN and has_safety_claim(evidence))
     losses = dict(list_losses(protocol, author.baseline, run.jobs)) if holds and node is not None else {}
     deployment = build_deployment_section(evidence, holds=holds, lost_rejoining=losses.get(Guarantee.REJOIN))
-    idle, properties = evidence.subject.idle_actions, list_property_results(evidence)
+    table = require_coverage(table, deployment)
+    idle, properties = evidence.subject.idle_actions, list_property_results(evidence, table)
     changes = None if author.baseline is None else build_changes_section(author.baseline, source.text)
     scenario = tolerance = None
     if holds:
@@ -93,7 +101,10 @@ def report_of(
         is_brief = FIRST_CHECK in wanted
         crashes = evaluate_crashes(evidence, extras.comparison, run, is_brief=is_brief) if counts_crashes else {}
         tolerance = build_tolerance_section(evidence, crashes)
-    return Report(
+    premises = [premise for verdict in evidence.verdicts for premise in verdict.unmet_premises]
+    edit = build_edit_section(evidence, changes, properties, version, premises)
+    own = () if edit is None or changes is None else [claim.name for claim in edit.claims]
+    report = Report(
         format=FORMAT,
         definitions=define_terms(protocol),
         made_by=f"Oneleader {describe_build(version)}",
@@ -106,7 +117,7 @@ def report_of(
             sha256=source.sha256,
             text=source.text,
         ),
-        claims=claims,
+        claims=build_claims(evidence, table, version),
         not_claimed=(*disclaim_settings(deployment), *list_exclusions(evidence)),
         properties=properties,
         assumptions=(*list_assumptions(protocol), *list_runtime_assumptions(evidence)),
@@ -123,7 +134,7 @@ def report_of(
         simulated=None if extras.simulation is None else build_simulation_section(protocol, extras.simulation, idle),
         mistakes=() if extras.mistakes is None else tuple(_list_mutants(extras.mistakes)),
         certificate=None if inputs.certified is None else _describe_attachment(inputs.certified, protocol.name),
-        edit=build_edit_section(evidence, changes, properties, version, run),
+        edit=edit,
         changes=changes,
         deployment=deployment,
         scenario=scenario,
@@ -131,7 +142,10 @@ def report_of(
         notes=author.notes,
         losses=tuple(losses.values()),
         violation=msgspec.UNSET if inputs.violation is None else inputs.violation.text,
+        table=tuple(convert_table(table, list_columns(table))),
+        overview=build_overview(table, own),
     )
+    return report, table
 
 
 def _list_tool_versions(extras: Extras) -> Iterator[str]:
@@ -196,7 +210,10 @@ def _list_omissions(
 ) -> Iterator[OmittedSection]:
     evidence, protocol = gathered.evidence, gathered.evidence.protocol
     included = set(wanted)
-    if len(evidence.verdicts) == len(protocol.checks):
+    is_cut_short = any(
+        search.outcome is not None and search.outcome.status is Status.MEMORY for search in evidence.explorations
+    )
+    if evidence.refuted or (len(evidence.verdicts) == len(protocol.checks) and not is_cut_short):
         included.add(CHECKS)
     if not any(proof.sizes for proof in evidence.proved):
         included.add(REFUTATIONS)  # there is no proof, so no refutations are missing
@@ -207,8 +224,13 @@ def _list_omissions(
         yield OmittedSection(part=part, what=what, command="")
     for part in PARTS:
         if part not in included and part not in impossible:
-            command = _format_command("report", protocol.source.name, "--with", part)
-            yield OmittedSection(part=part, what=state(f"part.{part}"), command=command)
+            yield offer_section(protocol.source.name, part)
+
+
+def offer_section(spec: str, part: str) -> OmittedSection:
+    return OmittedSection(
+        part=part, what=state(f"part.{part}"), command=_format_command("report", spec, "--with", part)
+    )
 
 
 def _list_commands(

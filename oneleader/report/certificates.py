@@ -15,7 +15,7 @@ from oneleader.modelcheck.base.budgets import REQUESTED_PROOF_SECONDS
 from oneleader.modelcheck.base.jobs import start_on_free_core
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.established import Records, SizeRecord, load_records
-from oneleader.modelcheck.proof.explain.saved_violations import InvalidViolationError, replay_violation, write_violation
+from oneleader.modelcheck.proof.explain.saved_violations import InvalidViolationError, write_violation
 from oneleader.modelcheck.proof.explain.write_certificate import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.purpose import Purpose
@@ -36,6 +36,7 @@ from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import TITLES
 from oneleader.modelcheck.proof.trusted.scope import ANY, Assumptions
 from oneleader.report.archive import InvalidArchiveError, pack_directory, unpack
+from oneleader.report.checker import read_violation
 from oneleader.report.collect import CertificateArchive, Certify, ProverResult, ProverViolation
 from oneleader.report.model import StepDuration
 from oneleader.spec.immutable import immutable
@@ -89,7 +90,7 @@ def build_certificate(
             raise FalseClauseError(failure.trace.violation.property)
         text = write_violation(failure.trace)
         with suppress(InvalidViolationError):  # The run must be shown even if no bounds contain it.
-            return ProverViolation(replay_violation(text, protocol), text)  # This is what a reader computes.
+            return read_violation(text, protocol)  # This is what a reader computes.
         return ProverViolation(failure.trace, text)
     proof = session.restore_original(proof)
     if not proof.is_certifiable:

@@ -19,7 +19,9 @@ from oneleader.modelcheck.proof.trusted.recovery.schedule import (
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.render.labels import name_property
 from oneleader.modelcheck.render.outages import format_time, select_figures
+from oneleader.modelcheck.search.table import Table
 from oneleader.modelcheck.search.verdict import (
+    Answer,
     Exploration,
     Result,
     collect_full_links,
@@ -37,6 +39,7 @@ from oneleader.report.applicability import has_stated_faults
 from oneleader.report.evidence import SOMEBODY_LEADS, Evidence, ProvedProperties, RefutedProperty
 from oneleader.report.guarantees import claim_exclusivity, claim_rejoining, is_exclusivity_deployed
 from oneleader.report.model import ClaimStatus, QuotableClaim, Statement, state
+from oneleader.report.overview import title_row
 from oneleader.report.phrases import (
     NETWORK_FAULTS,
     Sizes,
@@ -52,6 +55,7 @@ from oneleader.report.phrases import (
     quote_names,
 )
 from oneleader.report.properties import describe_assumed_delay, describe_timely_finding
+from oneleader.report.table import UNCOVERED
 from oneleader.report.wording import load_wording
 from oneleader.spec.analysis.exclusion import find_exclusions
 from oneleader.spec.environment import (
@@ -75,8 +79,43 @@ STANDARD_VIOLATIONS = (
 )
 
 
-def build_claims(evidence: Evidence, version: str) -> tuple[QuotableClaim, ...]:
-    """Return the claims, with violations first. The first claim is the one to quote."""
+def build_claims(evidence: Evidence, table: Table, version: str) -> tuple[QuotableClaim, ...]:
+    """Return the claims. The first is the one to quote, so it states the table's answer."""
+    claims = state_results(evidence, version)
+    match table.answer:
+        case Answer.VIOLATED if not claims or claims[0].standing is not ClaimStatus.REFUTED:
+            standing, text = ClaimStatus.REFUTED, state("claim.failed", reason=table.violations[0].reason)
+        case Answer.UNKNOWN:
+            standing, text = ClaimStatus.UNKNOWN, _describe_open_cells(evidence.protocol, table)
+        case Answer.HOLDS if not has_safety_claim(evidence):
+            standing, text = ClaimStatus.CHECKED, _describe_passed_checks(evidence)
+        case _:
+            return claims
+    return (stamp_claim(evidence.protocol, standing, text, version), *claims)
+
+
+def has_safety_claim(evidence: Evidence) -> bool:
+    return any((*_describe_proofs(evidence), *_describe_checks(evidence)))
+
+
+def _describe_open_cells(protocol: Protocol, table: Table) -> Statement:
+    cells = [cell for cell in table.cells if cell.is_open]
+    if not cells:
+        is_uncovered = table.unfinished == (UNCOVERED,)
+        return state("claim.uncovered") if is_uncovered else state("claim.unknown", protocol=protocol.name)
+    names = list(dict.fromkeys(cell.name for cell in cells))
+    properties = tuple(map(title_row, names)) if len(names) <= 3 else (state("count.properties", count=len(names)),)
+    sizes = describe_sizes(protocol, list(dict.fromkeys(cell.size for cell in cells)))
+    return state("claim.open", properties=properties, sizes=sizes)
+
+
+def _describe_passed_checks(evidence: Evidence) -> Statement:
+    sizes = describe_bounded_sizes(evidence.protocol, evidence.explorations)
+    return state("claim.passed", sizes=sizes, protocol=evidence.protocol.name)
+
+
+def state_results(evidence: Evidence, version: str) -> tuple[QuotableClaim, ...]:
+    """Return a claim for each result, each with its own scope, starting with the violations."""
     violations, proofs = list(_describe_violations(evidence)), list(_describe_proofs(evidence))
     checks = [] if proofs else list(_describe_checks(evidence))
     recovery, exclusivity = list(_describe_fault_tolerance(evidence)), list(claim_exclusivity(evidence))
@@ -87,7 +126,6 @@ def build_claims(evidence: Evidence, version: str) -> tuple[QuotableClaim, ...]:
         (ClaimStatus.REFUTED, violations),
         (ClaimStatus.PROVED, proofs and proved),
         (ClaimStatus.CHECKED, checks),
-        (ClaimStatus.UNKNOWN, [] if violations or proofs or checks or recovery else [_describe_unknown(evidence)]),
         (ClaimStatus.PROVED, [*(() if proofs else exclusivity), *recovery, *claim_rejoining(evidence)]),
         (ClaimStatus.CHECKED, [] if violations or not (proofs or checks) else list(_describe_deadlines(evidence))),
         (ClaimStatus.UNKNOWN, [] if violations else list(_describe_outages(evidence))),
@@ -157,6 +195,8 @@ def _describe_violation(protocol: Protocol, refuted: RefutedProperty) -> Stateme
         return state("violation.other", reason=refuted.reason)
     if refuted.property in STANDARD_VIOLATIONS:
         return state(f"violation.{refuted.property}", **name_leadership(protocol))
+    if refuted.trace is not None and refuted.trace.violation is not None and refuted.trace.violation.is_stall:
+        return state("violation.stall", name=refuted.property)
     declared = next((claim for claim in protocol.properties if claim.name == refuted.property), None)
     if declared is not None and declared.kind in LIVENESS_KINDS:
         return state("violation.liveness", name=refuted.property)
@@ -335,13 +375,6 @@ def _holding_names(exploration: Exploration) -> set[str]:
     return {result.name for result in exploration.properties if result.result is Result.HOLDS}
 
 
-def _describe_unknown(evidence: Evidence) -> Statement:
-    protocol = evidence.protocol
-    if protocol.leader is None:
-        return state("claim.unknown", protocol=protocol.name)
-    return state("claim.unknown_election", **name_leadership(protocol))
-
-
 # What is not claimed -------------------------------------------------------------------------------------------------
 
 STATED_EXCLUSIVITY = "not_claimed.exclusivity_stated"
@@ -349,7 +382,7 @@ STATED_EXCLUSIVITY = "not_claimed.exclusivity_stated"
 
 def list_exclusions(evidence: Evidence) -> tuple[Statement, ...]:
     """List what a reader might assume but the claims do not cover."""
-    if not any((*_describe_proofs(evidence), *_describe_checks(evidence))):
+    if not has_safety_claim(evidence):
         kind = "not_claimed.after_violation" if evidence.refuted else "not_claimed.unfinished"
         return (
             *_disclaim_proofs(evidence),

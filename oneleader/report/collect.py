@@ -9,36 +9,29 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from oneleader.modelcheck.base.budgets import RECOVERY_BUDGET_STATES
-from oneleader.modelcheck.base.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.results import Reason, TimelyResult
 from oneleader.modelcheck.proof.explain.counterexamples import describe_violation
-from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.proof.trusted.certificate.manifest import CertificateContents
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import MEMBERSHIP_THEOREM
 from oneleader.modelcheck.render.chart import render_chart
-from oneleader.modelcheck.render.conditions import warn_of_timely_findings
-from oneleader.modelcheck.render.summary import describe_passed_size
+from oneleader.modelcheck.render.conditions import FAILS_WITH_TIMERS, warn_of_timely_findings
 from oneleader.modelcheck.search.models import describe_sizes
-from oneleader.modelcheck.search.options import CHECK_ENGINE, Options
 from oneleader.modelcheck.search.random_runs import timely_runs
-from oneleader.modelcheck.search.schedule.plan import MODEL_BY_MODEL, REPEATABLE
-from oneleader.modelcheck.search.schedule.runner import Runner
-from oneleader.modelcheck.search.schedule.tasks import Request
-from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
+from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.modelcheck.source_check.background import check_source
-from oneleader.modelcheck.source_check.pending import defer_checks, wait_for_checks
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.report.checker import Checker
+from oneleader.report.checker import ProverViolation as ProverViolation
 from oneleader.report.clauses import ClauseJustification, justify_clauses
-from oneleader.report.evidence import Evidence, RefutedProperty, add_leader_witness, remove_leader_witness
+from oneleader.report.evidence import Evidence, RefutedProperty, remove_leader_witness
 from oneleader.report.model import StepDuration, TraceSection
 from oneleader.report.optional_sections import Extras, iter_violations, list_durations, list_simulation_failures
 from oneleader.report.proofs import list_proved_properties
 from oneleader.report.scope import Scope
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Check, Protocol
+from oneleader.spec.protocol import LIVENESS_KINDS, Protocol
 from oneleader.tools.explorer.frames import convert_for_report
 
 MEMORY_LIMIT_BYTES = 2**28
@@ -56,14 +49,6 @@ class CertificateArchive:
     whole: Protocol
     content: bytes
     measured: tuple[StepDuration, ...] = ()
-
-
-@immutable
-class ProverViolation:
-    """A run that the prover has found, and the trace file from which it was replayed."""
-
-    trace: Trace
-    text: str
 
 
 ProverResult = CertificateArchive | ProverViolation | None
@@ -85,17 +70,20 @@ class ReportInputs:
 
 def collect_inputs(
     protocol: Protocol,
-    all_checks: bool | None,
     certify: Certify,
     extras: Callable[[ProverResult], Extras],
     run: RunContext,
     *,
+    is_brief: bool = False,
+    is_unlimited: bool = False,
+    violation: ProverViolation | None = None,
     scope: Scope = Scope(),
     on_result: Callable[[str], None] = lambda _: None,
 ) -> ReportInputs:
     """Run the checks, obtain the certificate and compute the optional sections.
 
-    Unless `all_checks` says whether the later checks run, they do so only if nothing is proved.
+    The checks have a memory limit, and if the report `is_brief`, the later ones get only the cheap search for a
+    violation. `is_unlimited` lifts both limits. A known `violation` takes the place of that search.
     `on_result` receives a line for each result of the checks.
 
     Raises:
@@ -105,19 +93,29 @@ def collect_inputs(
         KeyboardInterrupt: A search was interrupted.
     """
     check_source(protocol)
-    measured: list[StepDuration] = []
-    first, *others = scope.list_checks(protocol)
-    verdicts = list(_run_checks(protocol, [first], scope, run, measured, on_result))
-    timely = () if _has_safety_violation(verdicts) else timely_runs.list_all_results(protocol, run)
+    checker = Checker(protocol, run, scope, on_result, 0 if is_unlimited and scope.is_strict() else MEMORY_LIMIT_BYTES)
+    first, *others = checks = scope.list_checks(protocol)
+    checker.run_checks([first])
+    timely: tuple[TimelyResult, ...] = ()
+    if not _has_safety_violation(checker.verdicts):
+        timely = timely_runs.list_all_results(replace(protocol, checks=checks), run)
     for warning in warn_of_timely_findings(timely):
         on_result(warning)
-    result = None if _has_safety_violation(verdicts) else certify(protocol, run)
-    certified, violation = (None, result) if isinstance(result, ProverViolation) else (result, None)
-    is_proved = certified is not None and any(group.claims.proved for group in certified.claimed.groups)
-    lacks_evidence = not is_proved and violation is None and not _has_safety_violation(verdicts)
-    if lacks_evidence if all_checks is None else all_checks:
-        # Without a proof, the checks are the only evidence, so all of them run.
-        verdicts += _run_checks(protocol, others, scope, run, measured, on_result)
+    if violation is None and scope.is_strict() and not checker.is_violated:
+        violation = checker.seek_violation()
+    is_unsafe = _has_safety_violation(checker.verdicts) or (violation is not None and not _is_liveness(violation.trace))
+    result = violation if is_unsafe else certify(protocol, run)
+    certified = result if isinstance(result, CertificateArchive) else None
+    violation = result if isinstance(result, ProverViolation) else violation
+    proved = () if certified is None else list_proved_properties(certified.claimed, certified.whole)
+    recovery = () if certified is None else certified.claimed.manifest.recovery
+    if scope.runs_later_checks(
+        violation is None and not checker.is_violated and (is_unlimited or not is_brief),
+        is_proved=any(proof.sizes for proof in proved),
+        has_counterexample=violation is not None or is_unsafe,
+    ):
+        checker.run_checks(others, *((proved, recovery) if scope.is_strict() else ()))
+    checker.test_premises()
     needed = {}
     if certified is not None:
         groups = (group for group in certified.claimed.groups if group.claims.proved)
@@ -126,20 +124,20 @@ def collect_inputs(
     guarantees = () if certified is None else certified.claimed.manifest.guarantees
     evidence = Evidence(
         protocol=protocol,
-        verdicts=tuple(verdicts),
-        proved=() if certified is None else list_proved_properties(certified.claimed, certified.whole),
+        verdicts=tuple(checker.verdicts),
+        proved=proved,
         left_open=() if certified is None else certified.claimed.manifest.left_open,
-        further=(*_list_refuted(violation), *iter_violations(sections), *_list_dead_ends(timely)),
+        further=(*_list_refuted(violation), *iter_violations(sections), *_list_timely_failures(timely)),
         timely=timely,
         failed=list_simulation_failures(sections),
-        recovery=() if certified is None else certified.claimed.manifest.recovery,
+        recovery=recovery,
         guarantees=tuple(entry.name for entry in guarantees),
         largest_sizes=tuple((entry.name, entry.largest_size) for entry in guarantees),
         restored=tuple(name for entry in guarantees if entry.name is Guarantee.REJOIN for name in entry.basis.restored),
         has_rewritten_counters=certified is not None and certified.claimed.manifest.counters is not None,
         uses_membership_theorem=certified is not None and MEMBERSHIP_THEOREM in certified.claimed.manifest.invariant,
     )
-    measured += () if certified is None else certified.measured
+    measured = (*checker.measured, *(() if certified is None else certified.measured))
     return ReportInputs(evidence, certified, sections, needed, (*measured, *list_durations(sections)), violation)
 
 
@@ -149,59 +147,25 @@ def _list_refuted(violation: ProverViolation | None) -> Iterator[RefutedProperty
         yield RefutedProperty(failure.violated[0], violation.trace.model, failure.reason, violation.trace)
 
 
-def _list_dead_ends(timely: Sequence[TimelyResult]) -> Iterator[RefutedProperty]:
+def _list_timely_failures(timely: Sequence[TimelyResult]) -> Iterator[RefutedProperty]:
     for result in timely:
-        if result.trace is not None and not result.is_stall:
-            reason = f"{describe_sizes(result.model)}: {result.claim.name}: {Reason.DEAD_END.description}"
+        if result.fails_strictly:
+            finding = FAILS_WITH_TIMERS if result.is_stall else Reason.DEAD_END.description
+            reason = f"{describe_sizes(result.model)}: {result.claim.name}: {finding}"
             yield RefutedProperty(result.claim.name, result.model, reason, result.trace)
 
 
-# Checks --------------------------------------------------------------------------------------------------------------
-
-
-def _run_checks(
-    protocol: Protocol,
-    checks: Sequence[Check],
-    scope: Scope,
-    context: RunContext,
-    measured: list[StepDuration],
-    on_result: Callable[[str], None],
-) -> Iterator[Verdict]:
-    """Run each check with an empty record. A stored result could add what the reader's plan does not reach."""
-    options = Options(
-        Limits(context.jobs, MEMORY_LIMIT_BYTES),
-        replace(CHECK_ENGINE, is_repeatable=True),
-        recovery_prover=ScheduleProver(),
-        recovery_budget=0 if scope.is_thorough else RECOVERY_BUDGET_STATES,
-    )
-    for check in checks:
-        with defer_checks(context.labelled(f"check {check.name}")) as run:
-            request = Request(
-                add_leader_witness(protocol),
-                (check,),
-                options.with_run(run),
-                needs_coverage=True,
-                on_size=lambda searches: on_result(describe_passed_size(searches)),
-            )
-            (verdict,) = Runner(request).run(MODEL_BY_MODEL if scope.is_thorough else REPEATABLE)
-            if verdict.answer is not Answer.HOLDS:
-                on_result(f"check {check.name}: {verdict.answer.value} ({verdict.reason})")
-            raise_if_interrupted(verdict)
-            wait_for_checks(run)  # A report with a counterexample still lists what holds.
-        measured += (_measure_exploration(check, exploration) for exploration in verdict.explorations)
-        yield verdict
-
-
-def _measure_exploration(check: Check, exploration: Exploration) -> StepDuration:
-    seconds = exploration.outcome.seconds if exploration.outcome is not None else 0.0
-    seconds += sum(result.seconds for result in exploration.liveness)
-    return StepDuration(what=f"check {check.name}, {describe_sizes(exploration.model)}", seconds=round(seconds, 2))
+def _is_liveness(trace: Trace) -> bool:
+    names = (claim.name for claim in trace.model.protocol.properties if claim.kind in LIVENESS_KINDS)
+    return trace.violation is not None and trace.violation.property in names
 
 
 def _has_safety_violation(verdicts: list[Verdict]) -> bool:
     """Return whether a check found a violation other than of liveness, which makes a proof attempt pointless."""
     return any(
-        exploration.answer is Answer.VIOLATED and not any(result.is_violated for result in exploration.liveness)
+        exploration.answer is Answer.VIOLATED
+        and not exploration.is_timely
+        and not any(result.is_violated for result in exploration.liveness)
         for verdict in verdicts
         for exploration in verdict.explorations
     )

@@ -2,16 +2,9 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 
-from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.models.bounded_response_model import has_stricter_timing, list_omitted_causes
-from oneleader.modelcheck.search.advice.premises import find_unmet_premises
-from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.verdict import Result, UnmetPremise, collect_needs
 from oneleader.report.claims import (
     describe_proof_environment,
@@ -66,14 +59,18 @@ def choose_purpose(protocol: Protocol, changes: ChangesSection | None) -> Purpos
 
 
 def build_edit_section(
-    evidence: Evidence, changes: ChangesSection | None, rows: Sequence[PropertyRow], version: str, run: RunContext
+    evidence: Evidence,
+    changes: ChangesSection | None,
+    rows: Sequence[PropertyRow],
+    version: str,
+    premises: Sequence[UnmetPremise],
 ) -> EditSection | None:
-    """Return the opening of the report, or None if the spec does not differ from its baseline."""
+    """Return the author's own claims, or None if the spec does not differ from its baseline."""
     added = {claim.name for claim in list_added_properties(evidence.protocol, changes)}
     if not (added if changes is None else changes.lines):
         return None
     own = sorted((row for row in rows if row.name in added), key=lambda row: row.kind == REACHABLE)
-    unmet = _find_unmet_premises(evidence, frozenset(row.name for row in own if GRADES[row.answer][0].holds), run)
+    unmet = {item.premise.name: item for item in premises if item.is_certain}
     basis = state("edit.no_baseline")
     if changes is not None:
         basis = state("edit.built_in" if changes.baseline.is_built_in else "edit.file", name=changes.baseline.name)
@@ -84,14 +81,6 @@ def build_edit_section(
     )
 
 
-def _find_unmet_premises(evidence: Evidence, names: frozenset[str], run: RunContext) -> dict[str, UnmetPremise]:
-    """Limit the searches by their states, so that a reviewer's machine gets the same result."""
-    models = [replace(search.model, only=names) for search in evidence.explorations]
-    limits = Limits(run.jobs, max_states=budgets.WITNESS_SEARCH_STATES, run=run)
-    unmet = find_unmet_premises(models, Options(limits), math.inf)
-    return {item.premise.name: item for item in unmet if item.is_certain}
-
-
 def _build_claim(evidence: Evidence, row: PropertyRow, unmet: UnmetPremise | None, version: str) -> OwnClaim:
     standing, grade = GRADES[row.answer]
     # An unpaired backtick would swap code and prose in the rest of the claim.
@@ -100,6 +89,8 @@ def _build_claim(evidence: Evidence, row: PropertyRow, unmet: UnmetPremise | Non
     scope = row.where
     if standing.holds and (environment := _describe_environment(evidence, row)):
         scope = state("list.commas", items=(scope, environment))
+    if row.answer == Result.UNDECIDED.value and scope:
+        grade = "unknown_for"
     text = state(f"edit.{grade}", subject=subject, scope=scope)
     if row.remark:
         text = state("edit.with_remark", claim=text, remark=row.remark)
@@ -107,15 +98,16 @@ def _build_claim(evidence: Evidence, row: PropertyRow, unmet: UnmetPremise | Non
         for condition in _iter_conditions(evidence, row):
             text = state("edit.with_remark", claim=text, remark=condition)
     if unmet is not None:
-        text = state("edit.unmet_premise", claim=text, premise=unmet.premise.text)
+        text = state("edit.unmet_premise" if standing.holds else "edit.vacuous", claim=text, premise=unmet.premise.text)
     claim = stamp_claim(evidence.protocol, standing, text, version)
-    return OwnClaim(name=row.name, claim=claim, answer="vacuous" if unmet else row.answer, formula=row.formula)
+    return OwnClaim(name=row.name, claim=claim, answer=row.answer, formula=row.formula)
 
 
 def _describe_environment(evidence: Evidence, row: PropertyRow) -> Statement | None:
     """Describe the network and faults of a proof, or those common to all checks in which a property holds."""
     protocol = evidence.protocol
-    if proof := next((item for item in evidence.believed if row.name in item.properties and item.sizes), None):
+    proofs = (item for item in evidence.believed if row.name in item.properties and item.sizes)
+    if row.answer == PROVED and (proof := next(proofs, None)):
         return describe_proof_environment(protocol, proof)
     if row.answer == PROVED:  # A proof of recovery builds on the main proof.
         main = evidence.believed[0]

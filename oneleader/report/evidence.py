@@ -53,12 +53,11 @@ class ProvedProperties:
     faults: tuple[Fault, ...]
     without: frozenset[FaultKind] = frozenset()
 
+    def has_size(self, sizes: Sizes) -> bool:
+        return any(all(own in (None, size) for own, size in zip(proved, sizes, strict=True)) for proved in self.sizes)
+
     def covers(self, model: Model) -> bool:
         """Return whether the proof applies to every run of `model`."""
-        sizes = any(
-            all(size is None or size == actual for size, actual in zip(proved_sizes, model.sizes, strict=True))
-            for proved_sizes in self.sizes
-        )
         flags = (
             (model.network.loss, self.network.loss),
             (model.network.duplication, self.network.duplication),
@@ -66,7 +65,7 @@ class ProvedProperties:
         )
         known = {(fault.kind, fault.up_to, fault.of) for fault in self.faults}
         faults = all((fault.kind, fault.up_to, fault.of) in known for fault in model.faults)
-        return sizes and faults and all(in_proof or not in_model for in_model, in_proof in flags)
+        return self.has_size(model.sizes) and faults and all(in_proof or not in_model for in_model, in_proof in flags)
 
 
 @immutable
@@ -168,6 +167,9 @@ class Evidence:
 
 def _proof_covers(proof: RecoveryProof, refuted: RefutedProperty) -> bool:
     size = refuted.model.sizes[0]
+    violation = None if refuted.trace is None else refuted.trace.violation
+    if violation is not None and violation.is_stall:  # A proof lets a timer fire at any time.
+        return False
     return split_goal(proof.goal)[0] == refuted.property and (size >= 2 if proof.size is None else size == proof.size)
 
 

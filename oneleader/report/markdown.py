@@ -13,6 +13,8 @@ from oneleader.modelcheck.search.verdict import STANDARD
 from oneleader.report.html import label_spec, title_property
 from oneleader.report.model import (
     ChangesSection,
+    Overview,
+    OverviewRow,
     ProofPart,
     PropertyRow,
     Report,
@@ -40,7 +42,8 @@ def render_markdown(report: Report, measured: Sequence[StepDuration]) -> str:
 
 
 def _render_lines(report: Report, measured: Sequence[StepDuration]) -> Iterator[str]:
-    yield f"## {escape_text(report.spec.protocol)}: {_label_result(report.standing.value)}"
+    assert report.overview is not None
+    yield f"## {escape_text(report.spec.protocol)}: {load_wording().label('verdict', report.overview.answer)}"
     yield ""
     yield f"{label_spec(report.spec.name, load_wording())}: {format_inline_code(report.spec.name)}"
     yield ""
@@ -48,13 +51,20 @@ def _render_lines(report: Report, measured: Sequence[StepDuration]) -> Iterator[
     yield ""
     if report.edit is not None:
         yield from (" ".join(map(escape_sentence, (report.edit.basis, *report.edit.inherited))), "")
+    yield from _render_overview(report.overview)
+    yield from (f"> {escape_sentence(report.claims[0].text)}", "", "**Assumptions**", "")
+    yield from (f"- **{escape_text(item.about)}**: {escape_sentence(item.text)}" for item in report.assumptions)
+    yield from ("", "**Not claimed**", "")
+    yield from (f"- {escape_sentence(line)}" for line in report.not_claimed)
+    yield ""
+    if report.edit is not None and report.edit.claims:
+        yield from ("**The author's properties**", "")
         for own in report.edit.claims:
             formula = format_inline_code(load_wording().format(own.formula))
             yield from (f"> {escape_sentence(own.claim.text)}", "", f"This result is about the formula {formula}.", "")
-    for claim in report.claims:
-        yield f"> {escape_sentence(claim.text)}"
-        yield ">"
-    yield ""
+    if report.claims[1:]:
+        yield from ("**Further claims**", "")
+        yield from (line for claim in report.claims[1:] for line in (f"> {escape_sentence(claim.text)}", ""))
     yield from (
         f"- **{escape_text(term.about)}**: {escape_sentence(term.text)}"
         for term in (*report.lease_terms, *report.definitions)
@@ -64,14 +74,6 @@ def _render_lines(report: Report, measured: Sequence[StepDuration]) -> Iterator[
         yield f"**{load_wording().label('group', group)}**"
         yield ""
         yield from _render_table(("property", "result", "for"), map(_format_property, properties))
-    yield "**Not claimed**"
-    yield ""
-    yield from (f"- {escape_sentence(line)}" for line in report.not_claimed)
-    yield ""
-    yield "**Assumptions**"
-    yield ""
-    yield from (f"- **{escape_text(item.about)}**: {escape_sentence(item.text)}" for item in report.assumptions)
-    yield ""
     for run in report.runs:
         yield from _render_details(run.title, _render_run(run), is_open=True)
     yield from _render_design(report)
@@ -119,6 +121,18 @@ def _render_lines(report: Report, measured: Sequence[StepDuration]) -> Iterator[
     if measured:
         total = sum(item.seconds for item in measured)
         yield f"Searches, proofs and other timed steps took {total:.1f} s. The command also does untimed work."
+
+
+def _render_overview(overview: Overview) -> Iterator[str]:
+    def format_title(row: OverviewRow) -> str:
+        conditions = "; ".join(map(escape_sentence, row.conditions))
+        title = f"**Added:** {escape_sentence(row.title)}" if row.is_own else escape_sentence(row.title)
+        return f"{title} ({conditions})" if conditions else title
+
+    yield from (escape_sentence(overview.headline), "")
+    rows = ((format_title(row), *map(escape_text, row.marks)) for row in overview.rows)
+    yield from _render_table(("property", *overview.columns), rows)
+    yield from (load_wording().label("overview", "legend"), "")
 
 
 def _render_design(report: Report) -> Iterator[str]:

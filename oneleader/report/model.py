@@ -7,9 +7,10 @@ from typing import Final, Literal
 
 import msgspec
 
+from oneleader.modelcheck.render.table_json import RowPart
 from oneleader.tools.explorer.schema import Run
 
-FORMAT: Final = 7
+FORMAT: Final = 8
 
 
 class Part(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -71,6 +72,24 @@ class PropertyRow(Part, frozen=True):
     answer: str
     where: Text
     remark: Text
+
+
+class OverviewRow(Part, frozen=True):
+    """Properties that have the same marks and conditions. The `conditions` are in the words of the model checker."""
+
+    title: Text
+    is_own: bool
+    marks: tuple[str, ...]
+    conditions: tuple[Text, ...]
+
+
+class Overview(Part, frozen=True):
+    """The table of properties against cluster sizes, as the report shows it first. `answer` is its verdict."""
+
+    answer: str
+    headline: Text
+    columns: tuple[Text, ...]
+    rows: tuple[OverviewRow, ...]
 
 
 class Fact(Part, frozen=True):
@@ -393,7 +412,7 @@ class Report(Part, frozen=True, kw_only=True):
     `lease_terms` give the bounds under which one leader acts at a time.
     """
 
-    format: Literal[1, 2, 3, 4, 5, 6, 7] = 1
+    format: Literal[1, 2, 3, 4, 5, 6, 7, 8] = 1
     made_by: str
     tools: tuple[str, ...]
     asked: tuple[str, ...]
@@ -427,7 +446,10 @@ class Report(Part, frozen=True, kw_only=True):
     losses: tuple[Text, ...] = ()
     """The guarantees of the runtime that the generated nodes lack, although such a spec or its baseline has them."""
     violation: str | msgspec.UnsetType = msgspec.UNSET
-    """The trace file of a violation that the prover found. A reader replays it instead of searching again."""
+    """The trace file of a violation that was found outside the checks. A reader replays it instead of searching."""
+    table: tuple[RowPart, ...] = ()
+    """The table of properties against cluster sizes, in the form that `check --json` has."""
+    overview: Overview | None = None
 
     @property
     def author_inputs(self) -> AuthorInputs:
@@ -439,4 +461,5 @@ class Report(Part, frozen=True, kw_only=True):
 
     @property
     def standing(self) -> ClaimStatus:
+        """The status of the claim to quote."""
         return self.claims[0].standing

@@ -140,8 +140,9 @@ def describe_bounded_sizes(
         wider = [other for other in range(index, len(explorations)) if is_subsumed(index, other)]
         if all(is_subsumed(other, index) for other in wider):
             alike = (other for other in wider if not is_example and searched[other] == founders[index])
-            outcomes = (explorations[other].outcome for other in (index, *alike))
-            is_bounded = any(outcome is None or outcome.reached for outcome in outcomes)
+            searches = (explorations[other] for other in (index, *alike))
+            # A proof of safety replaces the search that would show whether a bound is reached.
+            is_bounded = any(own.is_proved or own.outcome is None or own.outcome.reached for own in searches)
             bounds = describe_bounds(search.model) if is_bounded else ""
             groups.setdefault((founders[index], bounds), []).append(search.model.sizes)
     parts = []

@@ -1,39 +1,56 @@
-"""Determine the result of each property: proved, holds within bounds, tested, violated or unknown."""
+"""Describe the result of each property, which is the mark of its weakest cell in the table."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from typing import NamedTuple, assert_never
 
 from oneleader.modelcheck.liveness.models.bounded_response_model import has_stricter_timing
 from oneleader.modelcheck.liveness.results import LeadsToResult
-from oneleader.modelcheck.proof.trusted.encode.claims import MINORITY_CANNOT_ELECT
+from oneleader.modelcheck.proof.trusted.recovery.schedule import split_goal
+from oneleader.modelcheck.search.table import Mark, Table
 from oneleader.modelcheck.search.verdict import STANDARD, Exploration, PropertyResult, Result, collect_needs
-from oneleader.modelcheck.semantics.properties import FAILURE, STANDARD_TEXTS
+from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.report.evidence import SOMEBODY_LEADS, Evidence, RefutedProperty
 from oneleader.report.model import PropertyRow, Statement, Text, state
 from oneleader.report.phrases import (
+    Sizes,
     describe_bounded_sizes,
     describe_conditions,
     describe_count,
     describe_recovery_sizes,
     describe_sizes,
     join_statements,
+    quote_names,
 )
+from oneleader.report.table import STANDARD_NAMES
 from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import LIVENESS_KINDS, Property, PropertyKind, Protocol
 
 PROVED = "proved"
 NEEDS_INPUTS = "remark.needs_inputs"
+PROVED_FOR = "remark.proved_for"
+NO_DEADLINE = "remark.no_deadline"
 TESTED_REMARK = "remark.tested"
-STANDARD_NAMES = (*STANDARD_TEXTS, MINORITY_CANNOT_ELECT, SOMEBODY_LEADS)
 SAFETY, LIVENESS, SANITY = "safety", "liveness", "sanity"
 LIVENESS_KIND_NAMES = frozenset(kind.value for kind in LIVENESS_KINDS)
 REACHABLE = PropertyKind.REACHABLE.value
 INVARIANT = PropertyKind.INVARIANT.value
 
 
-def list_property_results(evidence: Evidence) -> tuple[PropertyRow, ...]:
+class PropertyVerdict(NamedTuple):
+    """A property's result, and the sizes to which it applies."""
+
+    result: str
+    sizes: Text = ""
+    remarks: tuple[Statement, ...] = ()
+
+
+def list_property_results(evidence: Evidence, table: Table) -> tuple[PropertyRow, ...]:
+    return build_rows(evidence, lambda name: _describe_mark(evidence, table, name))
+
+
+def build_rows(evidence: Evidence, describe: Callable[[str], PropertyVerdict]) -> tuple[PropertyRow, ...]:
     """Return the results of the standard properties, followed by the spec's own in source order."""
     declared = {claim.name: claim for claim in evidence.protocol.properties}
     known = {
@@ -43,7 +60,7 @@ def list_property_results(evidence: Evidence) -> tuple[PropertyRow, ...]:
     }
     standard = [name for name in STANDARD_NAMES if name in known and name not in declared]
     standard.sort(key=lambda name: name == FAILURE)  # the runtime error check comes last
-    return tuple(_build_result(evidence, name, declared.get(name)) for name in (*standard, *declared))
+    return tuple(_build_result(evidence, name, declared.get(name), describe(name)) for name in (*standard, *declared))
 
 
 def group_properties(properties: Iterable[PropertyRow]) -> dict[str, list[PropertyRow]]:
@@ -63,8 +80,8 @@ def group_properties(properties: Iterable[PropertyRow]) -> dict[str, list[Proper
     return {group: members for group, members in groups.items() if members}
 
 
-def _build_result(evidence: Evidence, name: str, declared: Property | None) -> PropertyRow:
-    answer, where, remarks = _determine_verdict(evidence, name)
+def _build_result(evidence: Evidence, name: str, declared: Property | None, verdict: PropertyVerdict) -> PropertyRow:
+    answer, where, remarks = verdict.result, verdict.sizes, list(verdict.remarks)
     if declared is not None and declared.without:
         remarks.insert(0, state("remark.stated_without", faults=tuple(sorted(kind.value for kind in declared.without))))
     if declared is not None and answer in (PROVED, Result.HOLDS.value, Result.TESTED.value):
@@ -138,39 +155,78 @@ def format_formula(declared: Property) -> str:
             assert_never(declared.kind)
 
 
-class _PropertyVerdict(NamedTuple):
-    """A property's result, and the sizes to which it applies."""
+def _describe_mark(evidence: Evidence, table: Table, name: str) -> PropertyVerdict:
+    """Return a property's mark with the sizes that have it, and remark on the sizes that have better evidence."""
+    protocol, mark = evidence.protocol, table.grade(name)
+    is_goal = name == SOMEBODY_LEADS or any(c.name == name and c.kind.value == REACHABLE for c in protocol.properties)
+    sizes = [cell.size for cell in table.get_row(name) if cell.mark is mark]
+    weakest = describe_sizes(protocol, [size for size in sizes if None not in size] or sizes) if sizes else ""
+    proved = describe_proof(evidence, name) or _describe_aided_proof(evidence, name)
+    better = () if proved is None else (state(PROVED_FOR, sizes=proved.sizes), *proved.remarks)
+    match mark:
+        case Mark.VIOLATED:
+            result = Result.NOT_WITNESSED if is_goal else Result.VIOLATED
+            return describe_refutation(evidence, name) or PropertyVerdict(result.value, weakest)
+        case Mark.PROVED:
+            assert proved is not None
+            return proved
+        case Mark.CHECKED | Mark.TESTED:
+            result = Result.TESTED if mark is Mark.TESTED else Result.WITNESSED if is_goal else Result.HOLDS
+            found = describe_searches(evidence, name, result, sizes) or PropertyVerdict(result.value, weakest)
+            checked = _remark_on_checked_sizes(evidence, table, name) if mark is Mark.TESTED else ()
+            return found._replace(remarks=(*better, *checked, *found.remarks))
+        case Mark.UNKNOWN | None:
+            return PropertyVerdict(
+                Result.UNDECIDED.value, weakest, (*better, *_remark_on_checked_sizes(evidence, table, name))
+            )
+        case _:
+            assert_never(mark)
 
-    result: str
-    sizes: Text
-    remarks: list[Statement]
+
+def _remark_on_checked_sizes(evidence: Evidence, table: Table, name: str) -> tuple[Statement, ...]:
+    sizes = [cell.size for cell in table.get_row(name) if cell.mark is not Mark.PROVED]
+    found = describe_searches(evidence, name, Result.HOLDS, sizes)
+    return () if found is None else (state("remark.holds_for", sizes=found.sizes),)
 
 
-def _determine_verdict(evidence: Evidence, name: str) -> _PropertyVerdict:
-    """Return a property's result, the sizes to which it applies, and any remarks."""
-    protocol = evidence.protocol
+def describe_refutation(evidence: Evidence, name: str) -> PropertyVerdict | None:
     refuted = next((item for item in evidence.refuted if item.property == name), None)
-    if refuted is not None:
-        return _PropertyVerdict(Result.VIOLATED.value, _describe_violation_scope(protocol, refuted), [])
-    sizes = [size for item in evidence.believed if name in item.properties for size in item.sizes]
-    if sizes:
-        return _PropertyVerdict(PROVED, describe_sizes(protocol, sizes), [])
-    if recovery_sizes := evidence.list_recovery_sizes(name):
-        return _PropertyVerdict(
-            PROVED,
-            describe_recovery_sizes(protocol, recovery_sizes),
-            [state("remark.no_deadline")],
-        )
-    results = [(item, outcome) for item in evidence.explorations for outcome in item.properties if outcome.name == name]
-    for result in (Result.HOLDS, Result.TESTED, Result.WITNESSED, Result.NOT_WITNESSED):
-        matching = [item for item, outcome in results if outcome.result is result]
-        if matching:
-            # A witness stays valid whatever the other searches found, so it needs no caveats.
-            is_example = result is Result.WITNESSED
-            remarks = [] if is_example else list(_list_caveats(protocol, name, matching, results))
-            scope = describe_bounded_sizes(protocol, matching, "count.in_parentheses", is_example=is_example)
-            return _PropertyVerdict(result.value, scope, remarks)
-    return _PropertyVerdict(Result.UNDECIDED.value, "", [])
+    if refuted is None:
+        return None
+    return PropertyVerdict(Result.VIOLATED.value, _describe_violation_scope(evidence.protocol, refuted))
+
+
+def describe_proof(evidence: Evidence, name: str) -> PropertyVerdict | None:
+    if sizes := [size for item in evidence.believed if name in item.properties for size in item.sizes]:
+        return PropertyVerdict(PROVED, describe_sizes(evidence.protocol, sizes))
+    if counts := evidence.list_recovery_sizes(name):
+        return PropertyVerdict(PROVED, describe_recovery_sizes(evidence.protocol, counts), (state(NO_DEADLINE),))
+    return None
+
+
+def _describe_aided_proof(evidence: Evidence, name: str) -> PropertyVerdict | None:
+    """Describe the proof of a recovery in which the application calls inputs."""
+    for proof in evidence.recovery:
+        goal, inputs = split_goal(proof.goal)
+        if goal == name and (found := describe_proof(evidence, proof.goal)):
+            return found._replace(remarks=(*found.remarks, state("remark.with_inputs", names=quote_names(inputs))))
+    return None
+
+
+def describe_searches(
+    evidence: Evidence, name: str, result: Result, sizes: Collection[Sizes] | None = None
+) -> PropertyVerdict | None:
+    """Describe the searches that have a result for a property, with any size or with one of `sizes`."""
+    searches = (search for search in evidence.explorations if sizes is None or search.model.sizes in sizes)
+    results = [(search, outcome) for search in searches for outcome in search.properties if outcome.name == name]
+    matching = [search for search, outcome in results if outcome.result is result]
+    if not matching:
+        return None
+    # A witness stays valid whatever the other searches found, so it needs no caveats.
+    is_example = result is Result.WITNESSED
+    remarks = () if is_example else tuple(_list_caveats(evidence.protocol, name, matching, results))
+    scope = describe_bounded_sizes(evidence.protocol, matching, "count.in_parentheses", is_example=is_example)
+    return PropertyVerdict(result.value, scope, remarks)
 
 
 def _describe_violation_scope(protocol: Protocol, refuted: RefutedProperty) -> Text:

@@ -17,6 +17,13 @@ class Scope:
 
     is_thorough: bool = False
 
+    def is_strict(self) -> bool:
+        """Return whether the spec is judged as `check` does by default, and not only by each declared search."""
+        return True
+
+    def runs_later_checks(self, default: bool, *, is_proved: bool, has_counterexample: bool) -> bool:
+        return default
+
     def counts_crashes(self) -> bool:
         return True
 

@@ -12,8 +12,8 @@ from collections.abc import Iterable, Iterator
 
 from oneleader.modelcheck.render.layout import count, join_words
 from oneleader.modelcheck.search.verdict import Result
-from oneleader.report.model import ClaimStatus, OwnClaim, Report, Text, get_kind
-from oneleader.report.properties import INVARIANT, PROVED
+from oneleader.report.model import ClaimStatus, OwnClaim, Report, Statement, Text, get_kind
+from oneleader.report.properties import INVARIANT, PROVED, PROVED_FOR
 from oneleader.report.wording import load_brief_wording
 from oneleader.spec.formatting.render import sanitize_line
 
@@ -46,12 +46,17 @@ def summarize_report(report: Report, width: int | None = None, *, is_for_author:
 
 
 def _describe_own_claims(report: Report, claims: Iterable[OwnClaim]) -> Iterator[str]:
-    """Name the sizes of each proof, because the first claim may cover more."""
+    """Name the sizes of each proof and of each weak result, because the first claim may cover others."""
     wording = load_brief_wording()
-    scopes = {row.name: row.where for row in map(wording.apply, report.properties) if row.answer == PROVED}
+    rows = {row.name: row for row in report.properties}
     for own in claims:
-        scope = f" for {scopes[own.name]}" if own.answer == PROVED and scopes.get(own.name) else ""
-        yield f"{own.name} ({wording.label('result', own.answer)}{scope})"
+        row = rows[own.name]
+        remarks = row.remark.values.get("items", (row.remark,)) if isinstance(row.remark, Statement) else ()
+        assert isinstance(remarks, tuple)
+        proofs = [wording.format(part) for part in remarks if isinstance(part, Statement) and part.kind == PROVED_FOR]
+        is_plain = own.answer in (Result.HOLDS.value, Result.WITNESSED.value) and not proofs
+        scope = "" if is_plain or not row.where else f" for {wording.format(row.where)}"
+        yield f"{own.name} ({'; '.join((wording.label('result', own.answer) + scope, *proofs))})"
 
 
 def _count_results(report: Report) -> Iterator[str]:

@@ -35,6 +35,7 @@ from oneleader.report.html import render_page
 from oneleader.report.model import (
     FORMAT,
     CheckSection,
+    Overview,
     Report,
     Statement,
     StepDuration,
@@ -73,6 +74,8 @@ ENGINE_DEPENDENT = {
     "checks": "the search statistics",
     "proofs": "the explanations of the invariant's clauses",
     "runs": "the example runs",
+    "table": "the details of the table's cells",
+    "overview": "the words of the table's conditions",
     "compared": "the comparison of cluster sizes",
     "mistakes": "the explanations of the mutants",
     "simulated": "the simulation results",
@@ -83,6 +86,7 @@ ILLUSTRATIONS = {ENGINE_DEPENDENT["proofs"]: r"proofs\[\d+\]\.clauses\[\d+\]\.(f
 TOOL_DEPENDENT = {
     ENGINE_DEPENDENT["checks"]: r"checks\[\d+\]\.explored\[\d+\]\.(figures|reason)\b",
     ENGINE_DEPENDENT["mistakes"]: r"mistakes\[\d+\]\.(more|shown)\b",
+    ENGINE_DEPENDENT["table"]: r"table\[\d+\]\.cells\[\d+\]\.reason\b",
     "the plot of the comparison": r"compared\.figure$",
 }
 """The paths of the further details that may differ with another version of a solver or of matplotlib."""
@@ -125,7 +129,7 @@ def parse_report(text: str) -> ReceivedReport:
     try:
         report = msgspec.json.decode(blocks["report"], type=Report)
         has_wording = report.format >= FIRST_FORMAT_WITH_WORDING
-        return ReceivedReport(
+        received = ReceivedReport(
             text,
             report,
             msgspec.json.decode(blocks["measured"], type=tuple[StepDuration, ...]),
@@ -136,6 +140,9 @@ def parse_report(text: str) -> ReceivedReport:
         )
     except (msgspec.MsgspecError, binascii.Error, RecursionError) as problem:
         raise InvalidReportError(f"the report's data is corrupt, or has an unsupported format: {problem}") from None
+    if report.overview is None and (report.format == FORMAT or received.wording == load_wording()):
+        raise InvalidReportError("the report's data is corrupt: it has no table")
+    return received
 
 
 @immutable
@@ -323,6 +330,9 @@ def _extract_claims(report: Report) -> dict[str, Any]:
         "deployment": report.deployment and msgspec.structs.replace(report.deployment, warnings=()),
         "node": _remove_solver_version(report),
         "runs": len(report.runs),
+        # The words of a condition or a reason are the model checker's, and the properties state them again.
+        "table": [[row.property, row.mark, [[cell.sizes, cell.mark] for cell in row.cells]] for row in report.table],
+        "overview": report.overview and _remove_conditions(report.overview),
         "compared": compared and [compared.columns, [row.figures for row in compared.rows[:EXACT_COMPARISON_ROWS]]],
         "simulated": report.simulated and {"failed": bool(report.simulated.wrong)},
         "checks": [[check.name, check.answer, _list_searched_sizes(check)] for check in report.checks],
@@ -334,6 +344,12 @@ def _extract_claims(report: Report) -> dict[str, Any]:
         "mutants": sorted([mutant.line, mutant.after, mutant.answer] for mutant in report.mistakes),
     }
     return {name: msgspec.to_builtins(value) for name, value in claims.items()}
+
+
+def _remove_conditions(overview: Overview) -> Overview:
+    """Return the overview with only the number of conditions in each row."""
+    rows = (msgspec.structs.replace(row, conditions=("",) * len(row.conditions)) for row in overview.rows)
+    return msgspec.structs.replace(overview, rows=tuple(rows))
 
 
 def _list_searched_sizes(check: CheckSection) -> list[tuple[Text, list[str]]]:

@@ -73,12 +73,11 @@ def test_json_names_a_dead_end_beyond_the_bounds(run, tmp_path):
     assert list(comparison["sizes"][0]["check"]["timely_failures"]) == ["somebody_serves"]
 
 
-def test_report_states_the_condition_and_verifies(run, tmp_path):
-    assert run("report", "spec.elect", "--nodes", "3", "--out", "report.html").returncode == 0
+def test_report_fails_for_the_livelock_and_verifies(run, tmp_path):
+    assert run("report", "spec.elect", "--nodes", "3", "--out", "report.html").returncode == 1
     report = parse_report((tmp_path / "report.html").read_text(encoding="utf-8")).report
-    assert "not_claimed.real_timers" in [item.kind for item in report.not_claimed]
-    remark = next(row.remark for row in report.properties if row.name == "somebody_serves")
-    assert {"remark.any_timeout", "remark.real_timers"} <= {item.kind for item in remark.values["items"]}
+    marks = {row.property: row.mark for row in report.table}
+    assert (marks["somebody_serves"], marks["keeps_beating"]) == ("violated", "proved")
     assert run("report", "--check", "report.html").returncode == 0
 
 

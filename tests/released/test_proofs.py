@@ -11,7 +11,7 @@ from oneleader.cli.reporting.verify import _is_same_spec
 from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.search.schedule.plan import MODEL_BY_MODEL
 from oneleader.modelcheck.traces.shrink import Shrinker
-from oneleader.report import collect, evidence
+from oneleader.report import checker, evidence
 from oneleader.report.html import render_page
 from oneleader.report.model import Fact
 from oneleader.report.verify import ASSET, TOTAL_SECONDS, parse_report
@@ -179,7 +179,7 @@ def test_released_report_is_about_a_built_in_spec_whose_comments_have_changed():
 
 
 def test_released_counterexample_is_verified_without_a_search_for_the_shortest_run(monkeypatch, tmp_path):
-    monkeypatch.setattr(collect, "CHECK_ENGINE", EngineOptions(reduced_after=1, shortening_words=1))
+    monkeypatch.setattr(checker, "CHECK_ENGINE", EngineOptions(reduced_after=1, shortening_words=1))
     monkeypatch.setattr(Shrinker, "shrink", lambda *_: None)
     status, output = check_report(read_report("vote_forgotten", V0_6_0), tmp_path)
     assert status == 0, output
@@ -196,8 +196,8 @@ def test_released_violation_is_verified_although_another_plan_finds_another_one_
         plans.append(plan)
         return run_plan(runner, plan)
 
-    plans, list_violations, run_plan = [], evidence._list_check_violations, collect.Runner.run
-    monkeypatch.setattr(collect.Runner, "run", run)
+    plans, list_violations, run_plan = [], evidence._list_check_violations, checker.Runner.run
+    monkeypatch.setattr(checker.Runner, "run", run)
     status, output = check_report(read_report("vote_forgotten", V0_6_0), tmp_path)
     assert (status, len(plans)) == (0, 2), output
 

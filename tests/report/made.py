@@ -14,9 +14,11 @@ from oneleader.modelcheck.search.verdict import Answer, Coverage, Exploration, P
 from oneleader.modelcheck.semantics.properties import STANDARD_TEXTS
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.report.evidence import ProvedProperties
-from oneleader.report.model import NodeSettings
+from oneleader.report import claims, properties
+from oneleader.report.evidence import Evidence, ProvedProperties
+from oneleader.report.model import NodeSettings, PropertyRow, QuotableClaim
 from oneleader.report.node_settings import Deployment, resolve_deployment
+from oneleader.report.table import tabulate_evidence
 from oneleader.spec.protocol import FaultKind, Protocol
 from oneleader.spec.typechecking.typecheck import load
 from tests.paths import ROOT
@@ -93,3 +95,11 @@ def make_proved_properties(
 def without(proof: ProvedProperties, *kinds: FaultKind) -> ProvedProperties:
     faults = tuple(fault for fault in proof.faults if fault.kind not in kinds)
     return replace(proof, without=frozenset(kinds), faults=faults)
+
+
+def build_claims(evidence: Evidence, version: str) -> tuple[QuotableClaim, ...]:
+    return claims.build_claims(evidence, tabulate_evidence(evidence), version)
+
+
+def list_property_results(evidence: Evidence) -> tuple[PropertyRow, ...]:
+    return properties.list_property_results(evidence, tabulate_evidence(evidence))

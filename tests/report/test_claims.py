@@ -23,13 +23,14 @@ from oneleader.report.checks import build_check_section
 from oneleader.report.evidence import Evidence, ProvedProperties
 from oneleader.report.guarantees import list_lease_terms, list_runtime_assumptions
 from oneleader.report.model import ClaimStatus
-from oneleader.report.properties import describe_assumed_delay, list_property_results
+from oneleader.report.properties import describe_assumed_delay
 from oneleader.report.wording import load_wording
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
 from oneleader.spec.typechecking.typecheck import load
 from tests.golden import assert_golden
 from tests.recipes.recipes_support import edit_production
+from tests.report import made
 from tests.report.made import (
     HOLDS,
     LEADS,
@@ -37,6 +38,7 @@ from tests.report.made import (
     RAFT,
     RING,
     configure,
+    list_property_results,
     make_exploration,
     make_proved_properties,
     verdict,
@@ -48,7 +50,8 @@ def in_words(function):
     return lambda *arguments, **options: load_wording().apply(function(*arguments, **options))
 
 
-build_claims, list_exclusions = in_words(claims.build_claims), in_words(claims.list_exclusions)
+build_claims, list_exclusions = in_words(made.build_claims), in_words(claims.list_exclusions)
+state_results = in_words(claims.state_results)
 describe_environment = in_words(phrases.describe_environment)
 describe_bounded_sizes = in_words(phrases.describe_bounded_sizes)
 FAULTS = {kind: in_words(phrases.name_fault)(kind) for kind in FaultKind}
@@ -118,9 +121,9 @@ def test_incomplete_search_claims_nothing() -> None:
     cut = make_exploration(RAFT, (3,), {LEADS: Result.UNDECIDED}, status=Status.MEMORY)
     standing, text = first(Evidence(RAFT, (verdict(RAFT, cut),)))
     assert standing is ClaimStatus.UNKNOWN
-    assert text.startswith("Unknown: whether there is at most one leader per term")
+    assert text.startswith("Unknown: `one_leader_per_token` could not be decided for 3 nodes")
     whole = build_claims(Evidence(RAFT, (verdict(RAFT, make_exploration(RAFT, (3,)), cut),)), "1")
-    assert [claim.text.partition(": ")[2].partition(" within")[0] for claim in whole] == ["for 3 nodes"]
+    assert [claim.standing for claim in whole] == [ClaimStatus.UNKNOWN, ClaimStatus.CHECKED]
 
 
 def test_refuted_claim_comes_first() -> None:
@@ -255,7 +258,8 @@ safety not_two: n != 2
 safety not_three: n != 3
 check c: 3 nodes, 1 founders"""
     row = in_words(list_property_results)(check_evidence(text, "node ordered"))[-1]
-    assert (row.name, row.where) == ("not_three", "3 nodes with 1 founder (node1)")
+    assert (row.name, row.answer) == ("not_three", Result.UNDECIDED.value)
+    assert row.remark == "holds within bounds for 3 nodes with 1 founder (node1)"
 
 
 def test_result_does_not_claim_a_network_fault_that_one_row_excludes():
@@ -266,7 +270,7 @@ def test_result_does_not_claim_a_network_fault_that_one_row_excludes():
 
 
 def list_kinds(evidence: Evidence) -> list[str]:
-    return [claim.text.values["claim"].kind for claim in claims.build_claims(evidence, "1")]
+    return [claim.text.values["claim"].kind for claim in made.build_claims(evidence, "1")]
 
 
 def test_guarantees_are_claimed_instead_of_disclaimed() -> None:
@@ -286,8 +290,9 @@ def test_restored_variables_are_an_assumption() -> None:
 
 
 def test_guarantee_is_not_the_verdict_on_an_unproved_spec() -> None:
-    evidence = Evidence(RAFT, guarantees=(Guarantee.EXCLUSIVE,))
-    assert list_kinds(evidence) == ["claim.unknown_election", "claim.exclusive"]
+    cut = make_exploration(RAFT, (3,), {LEADS: Result.UNDECIDED}, status=Status.MEMORY)
+    evidence = Evidence(RAFT, (verdict(RAFT, cut),), guarantees=(Guarantee.EXCLUSIVE,))
+    assert list_kinds(evidence) == ["claim.open", "claim.exclusive"]
 
 
 def test_expected_failover_follows_from_the_default_timers() -> None:
@@ -392,7 +397,7 @@ def test_deadline_is_claimed_only_if_it_holds_for_all_values_of_the_constants() 
             for rank, reason in enumerate(reasons)
         )
         evidence = Evidence(LEASE, (verdict(LEASE, *searches),))
-        return any("1234 ms" in claim.text for claim in build_claims(evidence, "1.2.3"))
+        return any("1234 ms" in claim.text for claim in state_results(evidence, "1.2.3"))
 
     assert is_claimed(Reason.IN_TIME, Reason.IN_TIME)
     assert not is_claimed(Reason.IN_TIME, Reason.TIME_BEYOND_BOUNDS)
@@ -406,7 +411,7 @@ def list_deadline_claims(*results: BoundedResponseResult, overall: Result = Resu
         for clients, result in enumerate(results, 1)
     )
     evidence = Evidence(LEASE, (verdict(LEASE, *searches),))
-    return [claim.text for claim in build_claims(evidence, "1.2.3") if results[0].claim.name in claim.text]
+    return [claim.text for claim in state_results(evidence, "1.2.3") if results[0].claim.name in claim.text]
 
 
 @pytest.mark.parametrize("search_count", [1, 2])

@@ -29,8 +29,8 @@ check large: 3 nodes
 
 def build_worded_report(text: str) -> Report:
     protocol = check(Source("idle.elect", text))[0]
-    inputs = collect_inputs(protocol, None, lambda *_: None, lambda _: Extras(), DEFAULT_RUN)
-    return load_wording().apply(report_of(inputs, frozenset(), {}, "1"))
+    inputs = collect_inputs(protocol, lambda *_: None, lambda _: Extras(), DEFAULT_RUN)
+    return load_wording().apply(report_of(inputs, frozenset(), {}, "1")[0])
 
 
 @pytest.mark.usefixtures("quickly_compiled")
@@ -41,9 +41,8 @@ def test_spec_that_never_elects_is_refuted() -> None:
 
 
 @pytest.mark.usefixtures("quickly_compiled")
-def test_unproved_spec_runs_all_checks() -> None:
+def test_violation_in_a_later_check_refutes_the_report() -> None:
     found = build_worded_report(NOBODY.replace("ticks > 1 and ticks < 2", "ticks > 1").replace("1, 2 nodes", "1 node"))
-    assert [one.name for one in found.checks] == ["small", "large"]
     assert found.standing is ClaimStatus.REFUTED
     assert "with 3 nodes" in found.claims[0].text
 
@@ -65,7 +64,7 @@ def test_displayed_runs_omit_internal_election_property() -> None:
 def test_deadline_that_was_checked_with_a_full_link_is_disclaimed(action: str, expected: list[tuple[str]]) -> None:
     text = PINGS.replace("delay 5 s", "delay 1 s") + action
     protocol = check(Source("pings.elect", text))[0]
-    report = report_of(
-        collect_inputs(protocol, None, lambda *_: None, lambda _: Extras(), DEFAULT_RUN), frozenset(), {}, "1"
+    report, _ = report_of(
+        collect_inputs(protocol, lambda *_: None, lambda _: Extras(), DEFAULT_RUN), frozenset(), {}, "1"
     )
     assert [gap.values["bounds"] for gap in report.not_claimed if gap.kind == "not_claimed.full_link"] == expected

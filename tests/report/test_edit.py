@@ -8,7 +8,6 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.render.labels import summarize_properties
 from oneleader.modelcheck.search.advice.premises import find_unmet_premises
 from oneleader.modelcheck.search.models import build_models
@@ -21,12 +20,12 @@ from oneleader.report.edit import build_edit_section, choose_purpose
 from oneleader.report.evidence import Evidence
 from oneleader.report.html import render_page
 from oneleader.report.model import Baseline, state
-from oneleader.report.properties import list_property_results
 from oneleader.report.scenario import build_scenario_section
 from oneleader.report.subject import Subject
 from oneleader.report.verify import parse_report
 from oneleader.report.wording import load_wording
 from tests.paths import ROOT
+from tests.report.made import list_property_results
 from tests.support.commands import run_cli
 
 pytestmark = pytest.mark.slow
@@ -56,9 +55,10 @@ EDIT = BASELINE.replace("stage <= 2", "stage <= 3").replace(
 
 safety starts_ready "a <b>node</b> is ready first": stage == 2 implies is_ready  # Beside it.
 
-safety ends_ready: stage == 3 implies is_ready
+safety ends_ready: stage > 0 implies is_ready
 """,
 )
+VACUOUS = EDIT.replace("stage > 0 implies", "stage == 3 implies")
 
 
 @pytest.fixture(scope="module")
@@ -76,16 +76,26 @@ def test_summary_names_the_sizes_of_each_own_property(folder):
     result = run_cli(
         "report", "new.elect", "--baseline", "old.elect", "--nodes", "3", "--out", "three.html", cwd=folder
     )
-    assert "starts_ready (proved for 3 nodes)" in " ".join(result.stdout.split())
+    assert "starts_ready (holds within bounds for 2 nodes; proved for 3 nodes)" in " ".join(result.stdout.split())
+
+
+def test_property_whose_antecedent_is_never_true_refutes_the_report(folder, tmp_path):
+    (tmp_path / "new.elect").write_text(VACUOUS)
+    assert run_cli("report", "new.elect", "--baseline", folder / "old.elect", cwd=tmp_path).returncode == 1
+    report = parse_report((tmp_path / "steps-report.html").read_text()).report
+    assert [(own.name, own.answer) for own in report.edit.claims] == [
+        ("starts_ready", "proved"),
+        ("ends_ready", "violated"),
+    ]
 
 
 def test_report_opens_with_added_and_changed_properties(folder):
     page = (folder / "report.html").read_text()
     edit = parse_report(page).report.edit
-    assert [(own.name, own.answer) for own in edit.claims] == [("starts_ready", "proved"), ("ends_ready", "vacuous")]
+    assert [(own.name, own.answer) for own in edit.claims] == [("starts_ready", "proved"), ("ends_ready", "proved")]
     inherited = {line.kind: list(line.values["names"]) for line in edit.inherited}
     assert inherited == {"edit.redefined": ["`stays_low`"], "edit.removed": ["`only_rises`"]}
-    assert page.index('id="own-1"') < page.index('id="claim-1"')
+    assert [row.is_own for row in parse_report(page).report.overview.rows] == [True, False]
     assert "<b>node</b>" not in page
 
 
@@ -161,7 +171,7 @@ def build_opening(old, new, *, is_checked=False):
     protocol = api.parse(new)
     evidence = Evidence(protocol, (run_check(protocol, protocol.checks[0], Options()),) if is_checked else ())
     changes = build_changes_section(Baseline(name="old.elect", text=old, is_built_in=False), new)
-    return build_edit_section(evidence, changes, list_property_results(evidence), "1", DEFAULT_RUN)
+    return build_edit_section(evidence, changes, list_property_results(evidence), "1", ())
 
 
 @pytest.mark.parametrize(
@@ -201,7 +211,7 @@ network: loss
 
 def test_premise_does_not_depend_on_an_earlier_search(monkeypatch):
     monkeypatch.setenv("ONELEADER_REUSE", "1")
-    protocol = api.parse(EDIT)
+    protocol = api.parse(VACUOUS)
     models = list(build_models(protocol, protocol.checks[0], Options()))
     for max_states, is_certain in ((0, True), (1, False)):
         options = Options(Limits(max_states=max_states), EngineOptions(EngineKind.PYTHON))

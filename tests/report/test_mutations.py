@@ -36,8 +36,8 @@ def test_surviving_mutant_is_listed_first_with_trace() -> None:
     protocol = check(Source("keeper.elect", SPEC))[0]
     mutation_results = run_mutation_testing(protocol, DEFAULT_RUN)
     assert mutation_results is not None
-    found = collect_inputs(protocol, None, lambda *_: None, lambda _: Extras(mistakes=mutation_results), DEFAULT_RUN)
-    mistakes = report_of(found, frozenset({MISTAKES}), {}, "1").mistakes
+    found = collect_inputs(protocol, lambda *_: None, lambda _: Extras(mistakes=mutation_results), DEFAULT_RUN)
+    mistakes = report_of(found, frozenset({MISTAKES}), {}, "1")[0].mistakes
     answers = [one.answer for one in mistakes]
     assert len(answers) == len(mutation_results.survey.results) > 4
     assert answers == sorted(answers, key=["not noticed", "not known", "noticed", "no difference"].index)

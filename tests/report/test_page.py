@@ -65,8 +65,8 @@ MEASURED = (StepDuration(what=HOSTILE, seconds=1.5),)
 
 @pytest.fixture(scope="module")
 def report(quickly_compiled: None) -> Report:
-    found = collect_inputs(PROTOCOL, None, lambda *_: None, lambda _: Extras(), DEFAULT_RUN)
-    return report_of(found, frozenset(), {"comparison": HOSTILE}, "1.2.3")
+    found = collect_inputs(PROTOCOL, lambda *_: None, lambda _: Extras(), DEFAULT_RUN)
+    return report_of(found, frozenset(), {"comparison": HOSTILE}, "1.2.3")[0]
 
 
 @pytest.fixture

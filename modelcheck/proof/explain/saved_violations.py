@@ -18,7 +18,7 @@ HEADROOMS = (0, 2, 1_000)
 
 
 class InvalidViolationError(Exception):
-    """A trace does not show that the spec violates a safety property."""
+    """A trace does not show that the spec violates a property."""
 
 
 def write_violation(trace: Trace) -> str:
@@ -32,20 +32,22 @@ def write_violation(trace: Trace) -> str:
     return json.dumps(content | {"spec": content["spec"] | {"name": content["protocol"]}}, separators=(",", ":"))
 
 
-def replay_violation(text: str, protocol: Protocol) -> Trace:
+def replay_violation(text: str, protocol: Protocol, *, with_liveness: bool = False) -> Trace:
     """Replay an untrusted trace file under the spec's own assumptions. Raises InvalidViolationError."""
-    from oneleader.modelcheck.replay.run import ReplayError, replay
+    from oneleader.modelcheck.replay.run import ReplayError, find_differing_assumptions, replay
     from oneleader.modelcheck.replay.trace_file import read_trace
     from oneleader.modelcheck.replay.trace_writer import TraceError
 
     try:
-        saved = read_trace(text, drop_liveness(protocol))
+        saved = read_trace(text, protocol if with_liveness else drop_liveness(protocol))
         model = saved.model
         if not saved.is_violation:
             raise InvalidViolationError("the run names no violated property")
         has_own_faults = all(any(_is_within(fault, own) for own in protocol.faults) for fault in model.faults)
         if model.network != protocol.network or model.protocol.timing != protocol.timing or not has_own_faults:
             raise InvalidViolationError("the run assumes another network, other faults or another timing than the spec")
+        if with_liveness and any(find_differing_assumptions(model, protocol)):
+            raise InvalidViolationError("the run makes other assumptions than the spec")
         return replay(saved)
     except (TraceError, ReplayError) as error:
         raise InvalidViolationError(str(error)) from None

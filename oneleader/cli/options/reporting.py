@@ -54,7 +54,7 @@ class ReportOptions:
     parts: Annotated[
         tuple[str, ...],
         Option(
-            "Add a section that takes longer to compute (repeatable). `checks` runs all of the spec's checks, "
+            "Add a section that takes longer to compute (repeatable). `checks` lifts the limits of the checks, "
             "`refutations` adds DRUP proofs, `mistakes` runs mutation testing, `comparison` compares cluster sizes, "
             "and `simulation` simulates generated nodes.",
             ("--with",),

@@ -55,7 +55,6 @@ from oneleader.spec.protocol import Protocol
 from oneleader.spec.shell import quote_path
 
 HTML, MARKDOWN, PDF = FORMATS
-STATUS = {ClaimStatus.PROVED: 0, ClaimStatus.CHECKED: 0, ClaimStatus.REFUTED: 1, ClaimStatus.UNKNOWN: 3}
 
 
 def run(request: ReportOptions) -> None:
@@ -116,7 +115,7 @@ def _write_report(
                 print_prose(f"To see why there is no proof, run: {_format_prove_command(request)}")
             next_step = f" A reviewer can verify it with: oneleader report --check {quote_path(out)}"
             print_prose(f"Saved the report to {out}.{next_step if form == HTML else ''}")
-    raise Exit(STATUS[report.standing])
+    raise Exit(built.table.exit_status)
 
 
 def _format_prove_command(request: ReportOptions) -> str:

@@ -26,26 +26,30 @@ from oneleader.cli.reporting.build import BuiltReport, build_report
 from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.earlier_runs import disable_reuse
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.explain.saved_violations import InvalidViolationError, replay_violation
+from oneleader.modelcheck.proof.explain.saved_violations import InvalidViolationError
 from oneleader.modelcheck.proof.trusted.certificate.consistency import is_about
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import TITLES
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.report.archive import InvalidArchiveError
 from oneleader.report.certificates import RecheckSummary, recheck_archive
 from oneleader.report.changes import is_authentic
+from oneleader.report.checker import read_violation
 from oneleader.report.claims import HASH_DIGITS, list_findings
-from oneleader.report.collect import ProverResult, ProverViolation
+from oneleader.report.earlier.built_in_specs import is_released_text
 from oneleader.report.earlier.errata import CERTIFICATE, Erratum, find_errata, list_changed_parts
+from oneleader.report.earlier.runs import OUTAGES_TITLE, adopt_outages
 from oneleader.report.earlier.scope import StatedScope, list_unrecorded_inputs
 from oneleader.report.earlier.weaker_results import list_undecided_claims
 from oneleader.report.model import (
     Baseline,
+    ClaimStatus,
     Report,
 )
 from oneleader.report.summary import format_list, summarize_report
 from oneleader.report.verify import (
     InvalidReportError,
     ReceivedReport,
+    VerificationResult,
     compare_reports,
     find_evident_faults,
     parse_report,
@@ -111,11 +115,7 @@ def check_report(request: ReportOptions) -> NoReturn:
         if rechecked is not None and not rechecked.found.open:
             context.keep("certificate", "the certificate is valid, but the claims of the report are not verified yet")
         scope = StatedScope(stored, received.wording)
-        built = _compute_again(received, protocol, rechecked, scope, context)
-        result = compare_reports(received, built.report, built.evidence)
-        if result.wrong and scope.may_need_thorough_search(built.report):
-            built = _compute_again(received, protocol, rechecked, replace(scope, is_thorough=True), context)
-            result = compare_reports(received, built.report, built.evidence)
+        built, result = _verify(received, protocol, rechecked, scope, context)
         computed = built.report
         if result.wrong:
             parts = list_changed_parts(stored, computed, protocol, result.wrong)
@@ -134,13 +134,15 @@ def check_report(request: ReportOptions) -> NoReturn:
 
 
 def _is_same_spec(expected: Protocol, source: Source, made_by: str) -> bool:
-    """Return whether a report's spec is the expected one. In another release, a built-in spec had other comments."""
+    """Return whether a report's spec is the expected one. In another release, a built-in spec had another text."""
     if expected.source.sha256 == source.sha256:
         return True
     if is_this_build(made_by) or not is_authentic(
         Baseline(name=expected.name, text=expected.source.text, is_built_in=True)
     ):
         return False
+    if is_released_text(expected.name, source):
+        return True
     try:
         earlier = check(source)[0]
     except SpecError:
@@ -149,6 +151,28 @@ def _is_same_spec(expected: Protocol, source: Source, made_by: str) -> bool:
         expected.checks,
         expected.description,
     )
+
+
+def _verify(
+    received: ReceivedReport,
+    protocol: Protocol,
+    rechecked: RecheckSummary | None,
+    scope: StatedScope,
+    context: RunContext,
+) -> tuple[BuiltReport, VerificationResult]:
+    """Compare a report with the one that is computed for its scope, and try any other way that could confirm it."""
+    built = _compute_again(received, protocol, rechecked, scope, context)
+    computed = built.report
+    if scope.keeps_messages:  # Without loss, the random runs are others.
+        computed = adopt_outages(computed, received.report)
+    result = compare_reports(received, computed, built.evidence)
+    if computed != built.report:
+        result = replace(result, unverified=(*result.unverified, OUTAGES_TITLE))
+    if result.wrong and (other := scope.find_alternative(built.report, built.evidence)) is not None:
+        found = built.found
+        built, result = _verify(received, protocol, rechecked, other, context)
+        built = replace(built, found=found) if other.keeps_messages else built
+    return built, result
 
 
 def _compute_again(
@@ -160,18 +184,17 @@ def _compute_again(
 ) -> BuiltReport:
     """Return the report that follows from the received one's spec, certificate and options."""
     stored = received.report
-    proved: ProverResult = None if rechecked is None else rechecked.certified
     try:
-        if isinstance(stored.violation, str):
-            proved = ProverViolation(replay_violation(stored.violation, protocol), stored.violation)
+        violation = read_violation(stored.violation, protocol) if isinstance(stored.violation, str) else None
         return build_report(
             protocol,
             frozenset(stored.asked),
-            lambda *_: proved,
+            lambda *_: None if rechecked is None else rechecked.certified,
             context,
             __version__ if is_this_build(stored.made_by) else received.version or __version__,
             stored.given or (),
             scope.author,
+            violation=violation,
             scope=scope,
         )
     except InvalidViolationError as problem:
@@ -260,7 +283,7 @@ def _describe_success(
         titles = " and ".join(TITLES[entry.guarantee] for entry in rechecked.found.guarantees)
         yield f"  What it says about {titles} holds only for nodes that Oneleader generates from the spec."
     yield from format_list(f"{NOT_VERIFIED}, because they differ from what this version computes", differing, width)
-    yield from format_list(NOT_VERIFIED, _list_unverifiable(received), width)
+    yield from format_list(NOT_VERIFIED, _list_unverifiable(received, built.evidence.protocol), width)
 
 
 def _list_verified(stored: Report, rechecked: RecheckSummary | None) -> Iterator[str]:
@@ -275,8 +298,13 @@ def _list_verified(stored: Report, rechecked: RecheckSummary | None) -> Iterator
     yield f"the {'other ' if rechecked or stored.violation else ''}results{author} were computed again"
 
 
-def _list_unverifiable(received: ReceivedReport) -> Iterator[str]:
+def _list_unverifiable(received: ReceivedReport, protocol: Protocol) -> Iterator[str]:
     inputs = received.report.author_inputs
+    if received.report.standing is not ClaimStatus.REFUTED:
+        for omitted in protocol.checks[len(received.report.checks) :]:
+            yield f"the check `{omitted.name}`, which the report leaves out"
+    if is_released_text(protocol.name, protocol.source):
+        yield f"that it applies to this version of the built-in spec `{protocol.name}`, which has changed"
     if received.measured:
         yield "how long the analysis took"
     if inputs.notes:

@@ -8,11 +8,13 @@ from oneleader.report.changes import build_changes_section
 from oneleader.report.deployment import build_deployment_section, disclaim_settings
 from oneleader.report.earlier.format_1 import convert_quotations
 from oneleader.report.earlier.format_4 import convert_to_format_4
+from oneleader.report.earlier.format_7 import convert_to_format_7
 from oneleader.report.earlier.formats import (
     FIRST_FORMAT_WITH_DESIGN,
     FIRST_FORMAT_WITH_EDIT,
     FIRST_FORMAT_WITH_LOSSES,
     FIRST_FORMAT_WITH_SUBJECT,
+    FIRST_FORMAT_WITH_TABLE,
     FIRST_FORMAT_WITH_WORDING,
 )
 from oneleader.report.earlier.statements import restore_statements
@@ -26,6 +28,8 @@ from oneleader.spec.protocol import Protocol
 
 def convert_content(report: Report, evidence: Evidence, report_format: int, wording: Wording) -> Report:
     """Return the report with the sections and the statements of a format. It was computed from `evidence`."""
+    if report_format < FIRST_FORMAT_WITH_TABLE:
+        report = convert_to_format_7(report, evidence)
     report = restore_statements(report, evidence.protocol, wording)
     if report_format < FIRST_FORMAT_WITH_EDIT:
         report = _convert_to_format_6(report, evidence)

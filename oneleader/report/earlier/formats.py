@@ -10,3 +10,5 @@ FIRST_FORMAT_WITH_LOSSES = 6
 """Earlier formats lack the prover's counterexample and the lost guarantees."""
 FIRST_FORMAT_WITH_EDIT = 7
 """Earlier formats lack the author's own claims and comments, and their chart shows only the election."""
+FIRST_FORMAT_WITH_TABLE = 8
+"""In earlier formats, a property has its best result for any size, and only the searches that were run decide."""

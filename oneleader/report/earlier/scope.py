@@ -8,12 +8,15 @@ from dataclasses import dataclass, replace
 from oneleader.build_id import is_this_build
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.search.verdict import Result
+from oneleader.report.build import CHECKS, FIRST_CHECK
 from oneleader.report.earlier.bounds import apply_stated_bounds
 from oneleader.report.earlier.formats import (
     FIRST_FORMAT_WITH_DESIGN,
     FIRST_FORMAT_WITH_LOSSES,
     FIRST_FORMAT_WITH_SUBJECT,
+    FIRST_FORMAT_WITH_TABLE,
 )
+from oneleader.report.earlier.lost_messages import needs_old_messages, remove_loss, restore_loss
 from oneleader.report.earlier.omissions import find_stated_omissions
 from oneleader.report.earlier.weaker_results import restrict_evidence
 from oneleader.report.evidence import Evidence
@@ -28,15 +31,28 @@ TIMELY_FINDING = "not_claimed.real_timers"
 
 @dataclass(frozen=True)
 class StatedScope(Scope):
-    """The scope of a stored report. Its `wording` shows which kinds of results its author could state."""
+    """The scope of a stored report. Its `wording` shows which kinds of results its author could state.
+
+    A scope that `keeps_messages` searches under the report's condition that delayed messages can still arrive.
+    """
 
     stored: Report
     wording: Wording
     is_thorough: bool = False
+    keeps_messages: bool = False
 
     @property
     def author(self) -> AuthorInputs:
         return self.stored.author_inputs if self.stored.format >= FIRST_FORMAT_WITH_DESIGN else NO_INPUTS
+
+    def is_strict(self) -> bool:
+        return self.stored.format >= FIRST_FORMAT_WITH_TABLE
+
+    def runs_later_checks(self, default: bool, *, is_proved: bool, has_counterexample: bool) -> bool:
+        if self.is_strict():
+            return default
+        asked = self.stored.asked
+        return CHECKS in asked or not (FIRST_CHECK in asked or is_proved or has_counterexample)
 
     def counts_crashes(self) -> bool:
         return self.stored.format >= FIRST_FORMAT_WITH_SUBJECT
@@ -44,7 +60,8 @@ class StatedScope(Scope):
     def list_checks(self, protocol: Protocol) -> tuple[Check, ...]:
         if is_this_build(self.stored.made_by):
             return protocol.checks
-        return tuple(apply_stated_bounds(check, self.stored, protocol) for check in protocol.checks)
+        checks = (apply_stated_bounds(check, self.stored, protocol) for check in protocol.checks)
+        return tuple(map(remove_loss, checks) if self.keeps_messages else checks)
 
     def list_omissions(self, protocol: Protocol) -> Mapping[str, str]:
         return find_stated_omissions(self.stored, protocol)
@@ -53,8 +70,11 @@ class StatedScope(Scope):
         return subject if self.stored.format >= FIRST_FORMAT_WITH_SUBJECT else replace(subject, deployment=None)
 
     def narrow_evidence(self, evidence: Evidence) -> Evidence:
+        evidence = restore_loss(evidence, self.stored) if self.keeps_messages else evidence
         timely = [result for result in evidence.timely if self._covers_test(result)]
         dropped = [result.trace for result in evidence.timely if result not in timely and result.trace is not None]
+        if not self.is_strict():  # Such a report states a livelock as a condition.
+            dropped += [result.trace for result in timely if result.is_stall and result.trace is not None]
         if "claim.outages" not in self.wording.phrases:
             timely = [replace(result, times=None) for result in timely]
         further = tuple(refuted for refuted in evidence.further if refuted.trace not in dropped)
@@ -71,15 +91,18 @@ class StatedScope(Scope):
         stated = [gap.values.get("name") for gap in gaps] + list(_list_violated(self.stored))
         return result.claim.name in stated
 
-    def may_need_thorough_search(self, computed: Report) -> bool:
-        """Return whether the cheapest methods may have stopped at another violation, or have only tested a result."""
+    def find_alternative(self, computed: Report, evidence: Evidence) -> StatedScope | None:
+        """Return another way to verify a report of another build, if the result of this one may not refute it."""
         stored = self.stored
-        if self.is_thorough or is_this_build(stored.made_by):
-            return False
-        is_tested = any("tested" in check.answer for check in computed.checks)
-        return stored.standing is computed.standing is ClaimStatus.REFUTED or (
-            is_tested and not any("tested" in check.answer for check in stored.checks)
-        )
+        if is_this_build(stored.made_by):
+            return None
+        conditional = [refuted for refuted in evidence.refuted if needs_old_messages(stored, refuted.property)]
+        if conditional and evidence.protocol.network.is_growing_set and not (self.keeps_messages or self.is_strict()):
+            return replace(self, keeps_messages=True)
+        # The cheapest methods may stop at another violation, or only test what the author has searched.
+        is_tested, was_tested = (any("tested" in check.answer for check in own.checks) for own in (computed, stored))
+        may_differ = stored.standing is computed.standing is ClaimStatus.REFUTED or (is_tested and not was_tested)
+        return replace(self, is_thorough=True) if may_differ and not self.is_thorough else None
 
 
 def _list_violated(report: Report) -> Iterator[str]:

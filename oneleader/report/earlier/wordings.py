@@ -35,6 +35,18 @@ def map_statements(value: T, convert: Callable[[Statement], Text]) -> T:
     return result  # type: ignore[no-any-return]
 
 
+def list_statements(value: object) -> list[Statement]:
+    """Return the statements in a report, or in a part of one, at any depth."""
+    found: list[Statement] = []
+
+    def note(statement: Statement) -> Statement:
+        found.append(statement)
+        return statement
+
+    map_statements(value, note)
+    return found
+
+
 def restrict_to_wording(value: T, wording: Wording) -> T:
     """Remove the items of lists and the remarks for which a wording has no phrase."""
     result: Any = value

@@ -7,7 +7,7 @@ import pytest
 
 from oneleader.modelcheck.proof import prove
 from oneleader.modelcheck.search.options import CHECK_ENGINE
-from oneleader.report import collect
+from oneleader.report import checker
 from oneleader.report.model import ClaimStatus
 from oneleader.report.verify import parse_report
 from tests.compiler import needs_compiler
@@ -78,15 +78,16 @@ def test_ctrl_c_prints_the_results_and_keeps_the_old_report(monkeypatch):
     def interrupt(*_):
         raise KeyboardInterrupt
 
-    Path("out.html").write_text("an earlier report")
+    assert write_report("--search-time", "1e-9").returncode == 0
+    earlier = Path("out.html").read_text()
     monkeypatch.setattr(prove, "prove", interrupt)
     result = write_report()
-    assert (result.returncode, Path("out.html").read_text()) == (130, "an earlier report")
+    assert (result.returncode, Path("out.html").read_text()) == (130, earlier)
     assert_golden(ROOT / "tests/cli/golden/report_interrupted.txt", result.stderr)
 
 
 def test_report_with_a_sampled_dead_end_verifies(monkeypatch, default_walks):
-    monkeypatch.setattr(collect, "CHECK_ENGINE", replace(CHECK_ENGINE, reduced_after=1, over_approximates=False))
+    monkeypatch.setattr(checker, "CHECK_ENGINE", replace(CHECK_ENGINE, reduced_after=1, over_approximates=False))
     text = SPEC.replace("network: reliable\n", "").replace("add:", "add if count < 1:") + "recovers unused: copy == 0\n"
     assert write_report("--search-time", "1e-9", text=text).returncode == 1
     answers = {row.name: row.answer for row in parse_report(Path("out.html").read_text()).report.properties}

@@ -210,3 +210,6 @@ def test_report_of_an_edited_production_prints_on_five_pages(tmp_path: Path) -> 
     assert stored.report.changes.baseline.name == "production"
     content = render_pdf(render_page(stored.report, b"", stored.measured, unfolded=True))
     assert 0 < len(re.findall(rb"/Type /Page\b", content)) <= 5
+    opening = stored.text.partition('<section class="question">')[0]
+    assert 'id="not-claimed"' in opening
+    assert len(re.findall(rb"/Type /Page\b", render_pdf(opening))) == 1

@@ -10,10 +10,10 @@ from oneleader.modelcheck.fault_tolerance.reference import ReferenceEngine
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, ScenarioResult, iter_crash_scenarios
 from oneleader.modelcheck.liveness.models.needs import Need
 from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof
-from oneleader.report.claims import build_claims
 from oneleader.report.evidence import Evidence, ProvedProperties
 from oneleader.report.verify import _adopt_weaker_figures
 from oneleader.report.wording import load_wording
+from tests.report.made import build_claims
 
 AIDED = "quorum-can-elect-with-resume"
 

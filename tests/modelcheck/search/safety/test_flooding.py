@@ -20,7 +20,7 @@ from oneleader.modelcheck.search.random_runs import witnesses
 from oneleader.modelcheck.search.safety import flooded_search
 from oneleader.modelcheck.search.schedule import conclusions
 from oneleader.modelcheck.search.schedule.checks import Options, plan_models
-from oneleader.report import collect
+from oneleader.report import checker
 from tests.compiler import needs_compiler
 from tests.golden import assert_golden
 from tests.paths import ROOT
@@ -216,7 +216,7 @@ def test_slow_check_says_what_is_decided(monkeypatch, default_walks):
 
 
 def test_report_with_a_flooded_search_verifies(tmp_path, monkeypatch):
-    monkeypatch.setattr(collect, "CHECK_ENGINE", replace(CHECK_ENGINE, reduced_after=1))
+    monkeypatch.setattr(checker, "CHECK_ENGINE", replace(CHECK_ENGINE, reduced_after=1))
     monkeypatch.setattr("oneleader.report.certificates.build_certificate", lambda *_: None)
     (tmp_path / "greetings.elect").write_text(GREETINGS)
     assert run_cli("report", "greetings.elect", "--out", "out.html", cwd=tmp_path).returncode == 0

@@ -9,9 +9,9 @@ from oneleader.api.checking import CheckResult
 from oneleader.modelcheck.render.columns import find_result, group_by_column
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.report.applicability import Cluster, find_status
-from oneleader.report.claims import build_claims
 from oneleader.report.evidence import Evidence
 from oneleader.report.model import ClaimStatus
+from tests.report.made import build_claims
 
 SITES = """protocol sites
 process node:

@@ -19,10 +19,10 @@ from oneleader.report.applicability import Cluster, find_status, is_tested
 from oneleader.report.claims import list_exclusions
 from oneleader.report.evidence import Evidence
 from oneleader.report.model import ClaimStatus
-from oneleader.report.properties import list_property_results
 from tests.compiler import needs_compiler
 from tests.golden import assert_golden
 from tests.paths import ROOT
+from tests.report.made import list_property_results
 from tests.support.commands import run_cli
 
 pytestmark = [pytest.mark.slow, needs_compiler]

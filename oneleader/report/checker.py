@@ -1,0 +1,167 @@
+"""Run the model checker for a report, in such a way that a reader gets the same results on any machine.
+
+The checks follow a plan without CPU budgets. The cheap search for a violation has some, so a report keeps only the run
+that it finds, which a reader replays.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+
+from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.base.outcome import Limits, raise_if_interrupted
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.proof.explain.saved_violations import InvalidViolationError, replay_violation, write_violation
+from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
+from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof
+from oneleader.modelcheck.render.summary import describe_passed_size
+from oneleader.modelcheck.replay.run import add_aftermath
+from oneleader.modelcheck.search.advice.coverage_gaps import judge_coverage
+from oneleader.modelcheck.search.advice.premises import add_unmet_premises
+from oneleader.modelcheck.search.models import describe_sizes
+from oneleader.modelcheck.search.options import CHECK_ENGINE, Options, build_default_options
+from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
+from oneleader.modelcheck.search.schedule.evidence import SafetyProof
+from oneleader.modelcheck.search.schedule.plan import MODEL_BY_MODEL, REFUTATION, REPEATABLE
+from oneleader.modelcheck.search.schedule.runner import Runner
+from oneleader.modelcheck.search.schedule.tasks import Request
+from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
+from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.source_check.pending import defer_checks, wait_for_checks
+from oneleader.modelcheck.traces.trace import Trace
+from oneleader.report.evidence import ProvedProperties, add_leader_witness
+from oneleader.report.model import StepDuration
+from oneleader.report.scope import Scope
+from oneleader.spec.builtin import is_correct_built_in
+from oneleader.spec.immutable import immutable
+from oneleader.spec.protocol import Check, Property, Protocol
+
+
+@immutable
+class ProverViolation:
+    """A run that was found outside the checks, and the trace file from which it was replayed."""
+
+    trace: Trace
+    text: str
+
+
+def read_violation(text: str, protocol: Protocol) -> ProverViolation:
+    """Replay an untrusted trace file. Raises InvalidViolationError."""
+    return ProverViolation(add_aftermath(replay_violation(text, protocol, with_liveness=True)), text)
+
+
+@immutable
+class _CertifiedProver:
+    """A `RecoveryProver` that does not prove again what a certificate has."""
+
+    protocol: Protocol
+    proofs: tuple[RecoveryProof, ...]
+
+    def __call__(
+        self, model: Model, claim: Property, run: RunContext = DEFAULT_RUN, inputs: frozenset[str] = frozenset()
+    ) -> bool:
+        size = model.sizes[0]
+        has_own_assumptions = (model.network, model.faults) == (self.protocol.network, self.protocol.faults)
+        sizes = [proof.size for proof in self.proofs if proof.goal == claim.name]
+        is_proved = has_own_assumptions and (size in sizes or (None in sizes and size >= 2))
+        return is_proved or ScheduleProver()(model, claim, run, inputs)
+
+
+@dataclass
+class Checker:
+    """The checks of one report. `on_result` receives a line for each result. 0 bytes mean all free memory."""
+
+    protocol: Protocol
+    run: RunContext
+    scope: Scope
+    on_result: Callable[[str], None]
+    memory_bytes: int
+    verdicts: list[Verdict] = field(default_factory=list)
+    measured: list[StepDuration] = field(default_factory=list)
+
+    @property
+    def is_violated(self) -> bool:
+        return any(verdict.answer is Answer.VIOLATED for verdict in self.verdicts)
+
+    @property
+    def _options(self) -> Options:
+        return Options(
+            Limits(self.run.jobs, self.memory_bytes, run=self.run),
+            replace(CHECK_ENGINE, is_repeatable=True),
+            recovery_prover=ScheduleProver(),
+            recovery_budget=0 if self.scope.is_thorough else budgets.RECOVERY_BUDGET_STATES,
+        )
+
+    def run_checks(
+        self, checks: Sequence[Check], proved: Sequence[ProvedProperties] = (), recovery: Sequence[RecoveryProof] = ()
+    ) -> None:
+        """Decide what the proofs leave open. No stored result is used, because it could add what a reader lacks."""
+        options, is_strict = self._options, self.scope.is_strict()
+        if recovery:
+            options = replace(options, recovery_prover=_CertifiedProver(self.protocol, tuple(recovery)))
+        protocol = add_leader_witness(self.protocol)
+        for check in checks:
+            with defer_checks(self.run.labelled(f"check {check.name}")) as run:
+                request = Request(
+                    protocol,
+                    (check,),
+                    options.with_run(run),
+                    is_strict=is_strict,
+                    evidence=tuple(self._list_safety_proofs(check, proved)),
+                    needs_coverage=True,
+                    on_size=lambda searches: self.on_result(describe_passed_size(searches)),
+                )
+                (verdict,) = Runner(request).run(MODEL_BY_MODEL if self.scope.is_thorough else REPEATABLE)
+                if is_strict:
+                    verdict = judge_coverage(protocol, check, verdict, request.options)
+                self._announce(verdict)
+                raise_if_interrupted(verdict)
+                wait_for_checks(run)  # A report with a counterexample still lists what holds.
+            self.measured += (_measure_exploration(check, exploration) for exploration in verdict.explorations)
+            self.verdicts.append(verdict)
+            if is_strict and self.is_violated:
+                return
+
+    def test_premises(self) -> None:
+        """Look for a property that holds only because its premise is never true, if all checks have run."""
+        if self.scope.is_strict() and len(self.verdicts) == len(self.protocol.checks):
+            self.verdicts[-1] = add_unmet_premises(self.verdicts, self._options, is_strict=True)
+
+    def seek_violation(self) -> ProverViolation | None:
+        """Run the cheap search of `check`. A violation that has no run for a reader to replay becomes a verdict."""
+        protocol = self.protocol
+        if is_correct_built_in(protocol.name, protocol.source.text):
+            return None  # The tests confirm that it finds nothing.
+        options = build_default_options(ScheduleProver(), self.run.jobs).with_run(self.run.labelled("testing"))
+        request = Request(protocol, protocol.checks, options, is_reuse_enabled(), budgets.PREFLIGHT_CHECK_SECONDS)
+        runner = Runner(replace(request, walks=WalkScope(), timely=WalkScope()))
+        verdicts = runner.run(REFUTATION)
+        if runner.is_interrupted:
+            raise KeyboardInterrupt
+        for verdict in verdicts:
+            for search in (search for search in verdict.explorations if search.answer is Answer.VIOLATED):
+                self._announce(verdict)
+                with suppress(InvalidViolationError):
+                    if search.trace is not None:
+                        return read_violation(write_violation(search.trace), protocol)
+                self.verdicts.append(replace(verdict, explorations=(search,), skipped=(), skipped_models=()))
+                return None
+        return None
+
+    def _announce(self, verdict: Verdict) -> None:
+        if verdict.answer is not Answer.HOLDS:
+            self.on_result(f"check {verdict.check}: {verdict.answer.value} ({verdict.reason})")
+
+    def _list_safety_proofs(self, check: Check, proved: Sequence[ProvedProperties]) -> Iterator[SafetyProof]:
+        for sizes in dict.fromkeys(sizes for row in check.rows for sizes in row.sizes):
+            if names := frozenset(name for proof in proved if proof.has_size(sizes) for name in proof.properties):
+                yield SafetyProof(self.protocol, sizes, names)
+
+
+def _measure_exploration(check: Check, exploration: Exploration) -> StepDuration:
+    seconds = exploration.outcome.seconds if exploration.outcome is not None else 0.0
+    seconds += sum(result.seconds for result in exploration.liveness)
+    return StepDuration(what=f"check {check.name}, {describe_sizes(exploration.model)}", seconds=round(seconds, 2))

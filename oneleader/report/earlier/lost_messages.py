@@ -1,0 +1,75 @@
+"""Verify a recovery under the condition that its report states, namely that delayed messages can still arrive.
+
+That is the same as a network without loss. The two have the same states, because a monotonic set keeps every message.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from oneleader.modelcheck.liveness.models.needs import OLD_MESSAGES, UNTIMELY_TIMEOUTS, Need, merge_needs
+from oneleader.modelcheck.liveness.results import LivenessResult, RecoversResult
+from oneleader.modelcheck.search.verdict import Exploration
+from oneleader.report.earlier.wordings import list_statements
+from oneleader.report.evidence import Evidence
+from oneleader.report.model import Report, Statement, get_kind
+from oneleader.spec.environment import LOSSES
+from oneleader.spec.protocol import Check, Protocol
+
+AIDS = {"condition.old_messages": OLD_MESSAGES, "condition.untimely_timeouts": UNTIMELY_TIMEOUTS}
+SEARCHED, TESTED = "not_claimed.unaided", "not_claimed.real_timers"
+
+
+def needs_old_messages(stored: Report, name: str) -> bool:
+    return any(need.has_old_messages for kind in (SEARCHED, TESTED) for need in _read_needs(stored, kind, name))
+
+
+def remove_loss(check: Check) -> Check:
+    rows = (replace(row, kept=row.kept | {"loss"}, without=row.without.union(LOSSES)) for row in check.rows)
+    return replace(check, rows=tuple(rows))
+
+
+def restore_loss(evidence: Evidence, stored: Report) -> Evidence:
+    """Turn the results of the checks without loss into results of the spec's own checks, with the stated conditions."""
+    protocol = evidence.protocol
+
+    def add_needs(result: LivenessResult) -> LivenessResult:
+        if not isinstance(result, RecoversResult) or not result.holds:
+            return result
+        return replace(result, needs=merge_needs((*result.needs, *_read_needs(stored, SEARCHED, result.claim.name))))
+
+    verdicts = (
+        replace(
+            verdict,
+            explorations=tuple(
+                replace(_restore_model(search, check, protocol), liveness=tuple(map(add_needs, search.liveness)))
+                for search in verdict.explorations
+            ),
+        )
+        for verdict, check in zip(evidence.verdicts, protocol.checks, strict=False)
+    )
+    timely = (
+        replace(result, needs=merge_needs((*result.needs, *_read_needs(stored, TESTED, result.claim.name))))
+        for result in evidence.timely
+    )
+    return replace(evidence, verdicts=tuple(verdicts), timely=tuple(timely))
+
+
+def _restore_model(search: Exploration, check: Check, protocol: Protocol) -> Exploration:
+    model = search.model
+    rows = [row for row in check.rows if model.sizes in row.sizes]
+    removed = {kind for kind in LOSSES if all(kind not in row.without for row in rows)}
+    faults = tuple(fault for fault in protocol.faults if fault in model.faults or fault.kind in removed)
+    network = replace(model.network, loss=protocol.network.loss and all("loss" not in row.kept for row in rows))
+    return replace(search, model=replace(model, network=network, faults=faults))
+
+
+def _read_needs(stored: Report, kind: str, name: str) -> Iterator[Need]:
+    gaps = (gap for gap in stored.not_claimed if isinstance(gap, Statement) and gap.kind == kind)
+    for condition in list_statements(tuple(gap for gap in gaps if gap.values.get("name") == name)):
+        if isinstance(aids := condition.values.get("aids"), tuple):
+            lists = (aid.values.get("names") for aid in aids if isinstance(aid, Statement))
+            inputs = {str(quoted).strip("`") for names in lists if isinstance(names, tuple) for quoted in names}
+            others = {AIDS[get_kind(aid)] for aid in aids if get_kind(aid) in AIDS}
+            yield Need(frozenset(inputs | others), is_certain=condition.kind == "condition.only_if")

@@ -1,0 +1,167 @@
+"""A report reaches the verdict of `check`, shows it in every form, and a reader confirms it."""
+
+import json
+import lzma
+import re
+from pathlib import Path
+
+import pytest
+from msgspec import to_builtins
+from msgspec.structs import replace
+
+from oneleader.report import checker
+from oneleader.report.html import render_page
+from oneleader.report.markdown import render_markdown
+from oneleader.report.verify import parse_report
+from tests.compiler import needs_compiler
+from tests.paths import ROOT
+from tests.support.commands import run_cli
+
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+
+QUICK = ("--search-time", "1e-9")
+COUNTER = """protocol counter
+process node:
+    count: nat = 0
+network: reliable
+action add: count := count + 1
+"""
+LATER_CHECK = """protocol pair
+process node:
+    is_greeted: bool = false
+message hello()
+action greet: broadcast hello()
+on hello() from peer: is_greeted := true
+safety tautology: is_greeted or not is_greeted
+recovers greeted: exists n in node: n.is_greeted
+check small: 2 nodes
+check alone: 1 node
+"""
+UNDECIDED = f"""{COUNTER}recovers far: size(node) == 1 or exists n in node: n.count >= 500
+check small: 1, 2 nodes, count <= 1
+"""
+BEYOND_BOUNDS = f"{COUNTER}safety low: count < 3\ncheck small: 2 nodes, count <= 2\n"
+LIVELOCK = (ROOT / "tests/released/0e817070/watchdog.elect").read_text(encoding="utf-8")
+
+
+@pytest.fixture(autouse=True)
+def _enter_directory(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.fixture
+def no_proof(monkeypatch):
+    monkeypatch.setattr("oneleader.report.certificates.build_certificate", lambda *_: None)
+
+
+def write_report(text, *options):
+    Path("spec.elect").write_text(text)
+    result = run_cli("report", "spec.elect", "--out", "out.html", "--jobs", "1", "--no-progress", *options)
+    assert result.returncode != 2, result.stderr
+    return result, parse_report(Path("out.html").read_text(encoding="utf-8"))
+
+
+def list_marks(table):
+    return {row["property"]: (row["mark"], [cell["mark"] for cell in row["cells"]]) for row in table}
+
+
+@pytest.mark.usefixtures("default_walks")
+@pytest.mark.parametrize(
+    ("text", "name", "options"),
+    [(LATER_CHECK, "greeted", ("--nodes", "3")), (BEYOND_BOUNDS, "low", QUICK), (LIVELOCK, "somebody_serves", QUICK)],
+    ids=["later check", "walk", "livelock"],
+)
+def test_violation_that_check_finds_refutes_the_report(text, name, options, monkeypatch):
+    result, received = write_report(text, *options)
+    assert (result.returncode, run_cli("check", "spec.elect").returncode) == (1, 1)
+    assert [row.property for row in received.report.table if row.mark == "violated"] == [name]
+    monkeypatch.setattr(checker.Checker, "seek_violation", lambda _: pytest.fail("the stored run was not used"))
+    assert run_cli("report", "--check", "out.html").returncode == 0
+
+
+def test_later_check_runs_although_safety_is_proved(monkeypatch):
+    monkeypatch.setattr(checker.Checker, "seek_violation", lambda _: None)
+    result, received = write_report(LATER_CHECK, "--nodes", "3")
+    assert (result.returncode, [check.name for check in received.report.checks]) == (1, ["small", "alone"])
+    assert received.report.proofs
+
+
+@pytest.mark.usefixtures("no_proof")
+def test_property_has_the_mark_of_its_weakest_cell_in_every_form():
+    result, received = write_report(UNDECIDED, *QUICK)
+    report, checked = received.report, run_cli("check", "spec.elect", "--json")
+    assert (result.returncode, checked.returncode) == (3, 3)
+    marks = list_marks(to_builtins(report.table))
+    assert marks == list_marks(json.loads(checked.stdout)["table"])
+    assert marks["far"] == ("unknown", ["checked", "unknown"])
+    assert [own.answer for own in report.edit.claims] == [report.properties[-1].answer] == ["not decided"]
+    shown = [mark for row in report.overview.rows for mark in row.marks]
+    assert re.findall(r'<td class="answer \w+">([a-z ]+)</td>', received.text.partition("</table>")[0]) == shown
+    assert "| `far` | checked | unknown |" in render_markdown(report, ())
+    assert run_cli("report", "--check", "out.html").returncode == 0
+
+
+@pytest.mark.usefixtures("no_proof")
+def test_cells_of_a_check_that_was_left_out_say_so():
+    result, received = write_report(
+        f"{COUNTER}check small: 2 nodes, count <= 1\ncheck large: 4 nodes, count <= 1\n", *QUICK
+    )
+    assert (result.returncode, [row.marks for row in received.report.overview.rows]) == (
+        0,
+        [("checked", "not checked")],
+    )
+
+
+def improve_the_overview(report):
+    rows = tuple(replace(row, marks=("checked", "checked")) for row in report.overview.rows)
+    return replace(report, overview=replace(report.overview, rows=rows))
+
+
+@pytest.mark.parametrize(
+    "forge",
+    [
+        improve_the_overview,
+        lambda report: replace(report, overview=replace(report.overview, answer="holds within bounds")),
+        lambda report: replace(report, table=report.table[1:]),
+    ],
+    ids=["cells", "answer", "table"],
+)
+@pytest.mark.usefixtures("no_proof")
+def test_forged_table_is_not_accepted(forge):
+    _, received = write_report(UNDECIDED, *QUICK)
+    for author, status in ((received.report.made_by, 1), ("Oneleader 0.10.0 (build 0123456789ab)", 3)):
+        forged = replace(forge(received.report), made_by=author)
+        Path("out.html").write_text(render_page(forged, b"", ()), encoding="utf-8")
+        assert run_cli("report", "--check", "out.html").returncode == status
+
+
+@pytest.mark.usefixtures("no_proof")
+def test_report_without_an_overview_is_rejected():
+    _, received = write_report(UNDECIDED, *QUICK)
+    Path("out.html").write_text(
+        re.sub(r',"overview":\{"answer".*?(?=\}</script>)', "", received.text), encoding="utf-8"
+    )
+    assert run_cli("report", "--check", "out.html").returncode == 2
+
+
+@pytest.mark.parametrize(("nodes", "status"), [(2, 0), (3, 3)])
+@pytest.mark.usefixtures("no_proof")
+def test_report_is_unknown_if_its_configuration_is_not_covered(nodes, status):
+    members = ", ".join(f'n{number} = "127.0.0.1:{7000 + number}"' for number in range(nodes))
+    Path("node.toml").write_text(
+        f'cluster = "c"\nstate = "{{node}}.db"\nactions = ["add"]\nmembers = {{ {members} }}\n'
+    )
+    text = f"{COUNTER}safety natural: count >= 0\ncheck small: 2 nodes, count <= 1\n"
+    result, _ = write_report(text, "--config", "node.toml", *QUICK)
+    assert (result.returncode, run_cli("report", "--check", "out.html").returncode) == (status, 0)
+
+
+@pytest.mark.usefixtures("default_walks")
+@pytest.mark.parametrize("name", ["later-check", "undecided", "beyond-bounds", "lost-message", "vacuous", "overlap"])
+def test_report_of_format_7_holds_although_the_rules_are_stricter(name):
+    """Release 0.9.0 wrote these with status 0. Today, each of the specs is violated or unknown."""
+    page = lzma.decompress((ROOT / f"tests/report/formats/report-v7-{name}.html.xz").read_bytes())
+    Path("out.html").write_bytes(page)
+    result = run_cli("report", "--check", "out.html")
+    assert result.returncode == 0, result.stdout
+    assert ("delayed messages" in " ".join(result.stdout.split())) == (name == "lost-message")
