@@ -752,6 +752,8 @@ class Leader:
         elected_by: The quorum of processes whose durable state must record the election.
         until: A timer whose expiry ends a deployed node's leadership at once, before any handler runs. The model does
             not use it.
+        may_overlap: Whether the spec accepts two leaders at once.
+        exclusion: The name of the property that requires one leader at a time of a timed spec, if it has to.
     """
 
     kind: str
@@ -761,6 +763,8 @@ class Leader:
     confirmed_by: Confirmation | None = None
     span: Span = _span_field()
     until: str | None = None
+    may_overlap: bool = field(default=False, compare=False, repr=False)
+    exclusion: str | None = field(default=None, compare=False, repr=False)
 
 
 class PropertyKind(Enum):
@@ -781,6 +785,7 @@ CHECKED_BY_EXPLORATION = (*IN_EVERY_STATE, PropertyKind.STEP, PropertyKind.REACH
 NO_ERRORS_SUFFIX = ".no_runtime_errors"
 """Ends the name of the safety property that excludes runtime errors in another property, or in `LEADER_CLAUSES`."""
 LEADER_CLAUSES = "leader.clauses"
+ONE_LEADER_AT_A_TIME = "one_leader_at_a_time"
 
 
 @immutable

@@ -6,7 +6,7 @@ import errno
 import hashlib
 import re
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
 
@@ -58,10 +58,15 @@ NOWHERE = Span(0, 0, 0, 0)
 
 @immutable
 class Source:
-    """The text of a spec and its display name, which is usually a path."""
+    """The text of a spec and its display name, which is usually a path.
+
+    With `omits_exclusion`, the spec is read without the standard property `one_leader_at_a_time`, for a proof or a
+    stored result that does not claim it. Derive an edited spec with `replace`, which keeps that choice.
+    """
 
     name: str
     text: str
+    omits_exclusion: bool = field(default=False, repr=False)
 
     def __post_init__(self) -> None:
         # Python decodes a file name that is not UTF-8 into lone surrogates, which traces and reports cannot store.

@@ -522,6 +522,7 @@ class LeaderItem:
     confirmed_by: tuple[Word, Word] | None
     span: Span
     until: Word | None = None
+    may_overlap: bool = False
 
 
 @immutable

@@ -273,7 +273,7 @@ on beat_of(who) from other if who != self:
     last := who
     leads := leads and who < self
     reset lost
-leader if leads with token 1
+leader if leads with token 1, may overlap
 safety CLAIM
 reachable heard: exists n in node: n.last == predecessor(n)
 check small: 2 nodes, channel <= 1

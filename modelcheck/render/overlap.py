@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import chain, count
+from functools import partial
 
 from oneleader.modelcheck.render.layout import LABEL_COLUMNS, format_section
 from oneleader.modelcheck.search.advice.overlap import Overlap, find_overlap
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec import protocol as ir
+from oneleader.spec.analysis.exclusion import choose_unused_name
 from oneleader.spec.environment import may_be_down
 from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
-from oneleader.spec.traversal import find_nodes, substitute_self
+from oneleader.spec.traversal import substitute_self
 from oneleader.spec.types import ProcessType
 
 PROPERTY_NAME = "one_at_a_time"
@@ -26,10 +27,16 @@ class OverlapWarning:
     declaration: str
 
 
-def warn_of_overlap(protocol: ir.Protocol, models: Sequence[Model]) -> OverlapWarning | None:
-    """Return the warning for a spec without a violation. With `confirmed by`, the runtime prevents two leaders."""
+def find_unguarded_leader(protocol: ir.Protocol) -> ir.Leader | None:
+    """Return the `leader` declaration, unless two leaders are accepted, or ruled out by a property or the runtime."""
     leader = protocol.leader
-    if leader is None or leader.confirmed_by is not None or (overlap := find_overlap(models)) is None:
+    is_settled = leader is None or leader.may_overlap or leader.exclusion is not None or leader.confirmed_by is not None
+    return None if is_settled else leader
+
+
+def warn_of_overlap(protocol: ir.Protocol, models: Sequence[Model]) -> OverlapWarning | None:
+    """Return the warning for a spec without a violation."""
+    if (leader := find_unguarded_leader(protocol)) is None or (overlap := find_overlap(models)) is None:
         return None
     if overlap is Overlap.POSSIBLE:
         text = f"Two {leader.kind}s can lead at once, and no property forbids it."
@@ -49,19 +56,7 @@ def format_warnings(others: Iterable[str], overlap: OverlapWarning | None, width
 
 def format_exclusion(protocol: ir.Protocol, leader: ir.Leader) -> str:
     """Return a `safety` declaration that at most one process leads, with names that the spec does not use."""
-    taken = {
-        *(variable.name for kind in protocol.kinds for variable in kind.variables),
-        *(timer.name for kind in protocol.kinds for timer in kind.timers),
-        *(value for enumeration in protocol.types for value in enumeration.values),
-        *(kind.name for kind in protocol.kinds),
-        *(claim.name for claim in protocol.properties),
-        *(definition.name for definition in protocol.definitions),
-        *(local.name for local in find_nodes(leader.condition, ir.Local)),
-    }
-
-    def choose_name(stem: str) -> str:
-        return next(name for name in chain([stem], (f"{stem}_{n}" for n in count(2))) if name not in taken)
-
+    choose_name = partial(choose_unused_name, protocol)
     first, second = (ir.Local(-1 - i, choose_name(stem), ProcessType(leader.kind)) for i, stem in enumerate("ab"))
     # A process that is down does not lead, although the condition may still be true of it.
     needs_up = may_be_down(protocol.faults, leader.kind)

@@ -185,6 +185,11 @@ def _group_subjects(spec: Declarations, protocol: ir.Protocol) -> dict[frozenset
             item, spec.resolve_kind(item.kind) or about[item.name.text]
         )
         groups.setdefault(without, []).append(claim)
+    if (leader := protocol.leader) is not None and leader.exclusion is not None:
+        (declaration,) = spec.select(syntax.LeaderItem)
+        is_written = any(item.name.text == leader.exclusion for item in spec.select(syntax.PropertyItem))
+        exclusion = subjects.Exclusion(declaration, leader.kind, leader.exclusion, is_written)
+        groups.setdefault(frozenset({"pause"}), []).append(exclusion)
     return groups
 
 

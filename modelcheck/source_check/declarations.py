@@ -116,6 +116,7 @@ def _list_written_facts(item: syntax.Item, spec: Declarations, protocol: ir.Prot
         kind = spec.resolve_kind(item.kind) or (protocol.leader.kind if protocol.leader else None)
         confirmed = tuple(map(str, item.confirmed_by or ()))
         yield "leader", (kind, item.elected_by is not None, confirmed, item.until and item.until.text)
+        yield "one leader at a time", _is_exclusion_required(item, spec, protocol)
     elif isinstance(item, syntax.PropertyItem):
         yield f"property {item.name}", _describe_property(item, spec, protocol)
     elif isinstance(item, syntax.WritesItem):
@@ -126,6 +127,11 @@ def _list_written_facts(item: syntax.Item, spec: Declarations, protocol: ir.Prot
         yield f"assume {item.name}", item.description
     elif isinstance(item, syntax.CheckItem):
         yield f"check {item.name}", [settings.read_row(spec, row) for row in item.rows]
+
+
+def _is_exclusion_required(item: syntax.LeaderItem, spec: Declarations, protocol: ir.Protocol) -> bool:
+    is_timed = any(isinstance(other, syntax.TimedItem) for other in spec.items)
+    return is_timed and not item.may_overlap and not protocol.source.omits_exclusion
 
 
 def _list_member_facts(kind: str, member: syntax.Member, spec: Declarations) -> Iterator[Fact]:
@@ -229,8 +235,10 @@ def _list_typed_facts(protocol: ir.Protocol) -> Iterator[Fact]:
     if (leader := protocol.leader) is not None:
         confirmed = (leader.confirmed_by.message, leader.confirmed_by.timer) if leader.confirmed_by else ()
         yield "leader", (leader.kind, leader.elected_by is not None, confirmed, leader.until)
+        yield "one leader at a time", any(_can_exclude(claim, leader) for claim in protocol.properties)
     for claim in protocol.properties:
-        if not claim.name.endswith(ir.NO_ERRORS_SUFFIX):
+        is_derived_exclusion = leader is not None and _can_exclude(claim, leader) and claim.span == leader.span
+        if not claim.name.endswith(ir.NO_ERRORS_SUFFIX) and not is_derived_exclusion:
             without = sorted([*(f.value for f in claim.without), *(f"input {name}" for name in claim.without_inputs)])
             yield (
                 f"property {claim.name}",
@@ -241,6 +249,12 @@ def _list_typed_facts(protocol: ir.Protocol) -> Iterator[Fact]:
         yield "refines", (protocol.refines.core, [entry.variable for entry in protocol.refines.seen])
     yield from ((f"check {check.name}", list(map(_describe_row, check.rows))) for check in protocol.checks)
     yield from _list_typed_assumptions(protocol)
+
+
+def _can_exclude(claim: ir.Property, leader: ir.Leader) -> bool:
+    """Return whether this is the property about one leader at a time, and it applies to all runs without a pause."""
+    is_closed_safety = claim.kind is ir.PropertyKind.SAFETY and claim.about is None
+    return claim.name == leader.exclusion and is_closed_safety and claim.without <= {ir.FaultKind.PAUSE}
 
 
 def _format_type(type_: types.Type) -> str:

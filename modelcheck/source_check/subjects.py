@@ -430,6 +430,35 @@ class Leadership(_ClusterSubject):
 
 
 @dataclass
+class Exclusion(_ClusterSubject):
+    """The property `name`, which must be false exactly if two processes lead. One that `is_written` may demand more."""
+
+    item: syntax.LeaderItem
+    leading_kind: str
+    name: str
+    is_written: bool
+    kind: None = None
+
+    def run_text(self, evaluator: Evaluator, sample: Sample) -> Value:
+        processes = sample.cluster.processes[self.leading_kind]
+        scopes = (_make_scope(sample._replace(me=process), is_local=True) for process in processes)
+        running = [own for own in scopes if own.get_state(own.me).is_up]
+        try:
+            return sum(evaluator.test(self.item.condition, own) for own in running) <= 1
+        except SpecRuntimeError:
+            return NoEffect.FAILS  # `Leadership` requires that another property is violated.
+
+    def encode(self, meaning: Value, form: Form, sample: Sample) -> Value:
+        is_free = meaning is NoEffect.FAILS or (meaning and self.is_written)
+        return self.run_form(form, sample) if is_free else meaning
+
+    def run_form(self, form: Form, sample: Sample) -> Value:
+        claim = _find_property(form, self.name)
+        assert claim is not None
+        return _evaluate(claim.expression, None, form, sample)
+
+
+@dataclass
 class Mapping(_ClusterSubject):
     """One entry of `refines`. Any function may serve as a mapping, so a runtime error in it may have any value."""
 

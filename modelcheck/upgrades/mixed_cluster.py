@@ -492,6 +492,7 @@ def _generate_properties(
     """
     old, new = (next(item for item in items if isinstance(item, syntax.LeaderItem)) for items in (sides.old, sides.new))
     at = f" at {new.kind or old.kind}" if several else ""
+    overlap = ", may overlap" if old.may_overlap or new.may_overlap else ""
     old = new if alike else old
     conditions = [format_expression(item.condition) for item in (old, new)]
     tokens = [format_expression(item.token) for item in (old, new)]
@@ -506,7 +507,7 @@ def _generate_properties(
     is_shared = voters[0] == voters[1] and QUORUM not in sides.renaming.called
     elected = f",\n    elected by {voters[1]}" if voters[1] and is_shared else ""
     yield f"define {names.leads}(){at}: {condition}"
-    yield f"leader{at} if {names.leads}() with token {token}{elected}"
+    yield f"leader{at} if {names.leads}() with token {token}{elected}{overlap}"
     first = next(item.name for item in sides.new if isinstance(item, syntax.ProcessItem))
     kind = new.kind or old.kind or first
     if mode is UpgradeMode.STOPPED:  # The property applies once all processes have restarted.

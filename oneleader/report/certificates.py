@@ -39,9 +39,10 @@ from oneleader.report.archive import InvalidArchiveError, pack_directory, unpack
 from oneleader.report.checker import read_violation
 from oneleader.report.collect import CertificateArchive, Certify, ProverResult, ProverViolation
 from oneleader.report.model import StepDuration
+from oneleader.spec.analysis.exclusion import find_standard_exclusion
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.source import Source, read_text
+from oneleader.spec.source import read_text
 from oneleader.spec.typechecking.typecheck import check
 
 DEFAULT_OPTIONS = ProofOptions.within_cpu(REQUESTED_PROOF_SECONDS)
@@ -189,12 +190,14 @@ def recheck_archive(content: bytes, protocol: Protocol, seconds: float, run: Run
             raise InvalidArchiveError(str(problem).replace(f"{temp_dir}/", "")) from None
         if result.wrong:
             return RecheckSummary(None, result, result.wrong)
+        if (standard := find_standard_exclusion(protocol)) and result.spec and result.spec.source.omits_exclusion:
+            return RecheckSummary(None, result, (f"the certificate does not list `{standard.name}`",))
         if result.guarantees and (obstacle := find_generation_obstacle(protocol)) is not None:
             return RecheckSummary(None, result, _explain_missing_node(result, obstacle))
         claimed = read_manifest(folder)
         if not _covers_spec_environment(claimed, protocol):
             return RecheckSummary(None, result, (OTHER_WORLD,))
-        whole = check(Source(protocol.source.name, read_text(folder / "proof.elect")))[0]
+        whole = check(replace(protocol.source, text=read_text(folder / "proof.elect")))[0]
         return RecheckSummary(CertificateArchive(claimed, whole, content), result)
 
 

@@ -57,7 +57,7 @@ from oneleader.report.phrases import (
 from oneleader.report.properties import describe_assumed_delay, describe_timely_finding
 from oneleader.report.table import UNCOVERED
 from oneleader.report.wording import load_wording
-from oneleader.spec.analysis.exclusion import find_exclusions
+from oneleader.spec.analysis.exclusion import PAUSES, find_exclusions, find_standard_exclusion
 from oneleader.spec.environment import (
     StateLoss,
     covers_partitions,
@@ -431,7 +431,9 @@ def _disclaim_exclusivity(evidence: Evidence) -> Iterator[Statement]:
     if evidence.has_guarantee(Guarantee.EXCLUSIVE):
         yield state("not_claimed.pause")
     elif protocol.leader is not None:
-        names = find_exclusions(protocol, protocol.leader)
+        names = [*find_exclusions(protocol, protocol.leader)]
+        if (standard := find_standard_exclusion(protocol)) and all(f.kind not in PAUSES for f in protocol.faults):
+            names.append(standard.name)
         stated = [name for name in names if _is_exclusion_established(evidence, name)]
         yield (
             state(STATED_EXCLUSIVITY, names=quote_names(stated[:1]))

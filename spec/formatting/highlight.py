@@ -66,6 +66,7 @@ RULES = (
     Rule(rf"\b(before|beside)\s+({NAME})\s*(?=\()", ("keyword.other", "entity.name.function")),
     Rule(r"\b(led)\s+(with)\b", ("keyword.other", "keyword.other")),
     Rule(r"\b(elected|confirmed)\s+(by)\b", ("keyword.other", "keyword.other")),
+    Rule(r"\b(may)\s+(overlap)\b", ("keyword.other", "keyword.other")),
     Rule(r"\b(with)\s+(a)\s+(quorum)\b", ("keyword.other", "keyword.other", "keyword.other")),
     Rule(r"\b(a)\s+(quorum)\s+(within)\b", ("keyword.other", "keyword.other", "keyword.other")),
     Rule(rf"\b(with)\s+(one)\s+(?={NAME})", ("keyword.other", "keyword.other")),

@@ -379,6 +379,8 @@ def _format_leader(tree: syntax.LeaderItem) -> Document:
     if tree.confirmed_by is not None:
         message, timer = tree.confirmed_by
         clauses += [",", Break(), f"confirmed by {message} from a quorum within {timer}"]
+    if tree.may_overlap:
+        clauses += [",", Break(), "may overlap"]
     token = (Break(), "with token ", unparse_expression(tree.token))
     first = Group((f"leader{_format_at(tree.kind)} if ", _format_hanging(tree.condition), Indent(token)))
     return Group((first, Indent(tuple(clauses))))

@@ -95,6 +95,7 @@ STATEMENT_FORMS = {
 }
 ITEM = "a declaration such as `process`, `message`, `on`, `safety` or `check`"
 VARIABLE_FORM = "NAME: TYPE = INITIAL"
+OVERLAP_FORM = "leader if CONDITION with token NUMBER, may overlap"
 CONSTANT_FORM = "given NAME: TYPE"
 TIMER_FORM = "timer NAME: 300 ms .. 500 ms"
 ROW_FORM = "3, 4, 5 nodes, term <= 3"

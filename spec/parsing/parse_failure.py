@@ -95,6 +95,8 @@ def _find_syntax_forms(tokens: tuple[Token, ...], line: list[Token]) -> Iterator
             yield "process NAME ordered:"
         if first == "message" and words & {"at", "from", "to"}:
             yield "message NAME(FIELD: TYPE, ...) from PROCESS_TYPE to PROCESS_TYPE"
+        if first == "leader" and words & {"may", "overlap"}:
+            yield expected.OVERLAP_FORM
         if first == "leader" and "confirmed" in words:
             yield "confirmed by MESSAGE from a quorum within TIMER"
         if first == "leader" and "elected" in words:
@@ -102,6 +104,8 @@ def _find_syntax_forms(tokens: tuple[Token, ...], line: list[Token]) -> Iterator
         for head in (f"{first} {second}", first):
             if head in expected.ITEM_FORMS:
                 yield expected.ITEM_FORMS[head]
+    elif item == "leader" and first == "may":
+        yield expected.OVERLAP_FORM
     elif item == "leader":
         yield "confirmed by MESSAGE from a quorum within TIMER" if first == "confirmed" else "elected by SET"
     elif item == "process" and first == "given" and line[1:] and line[1].text != ":":

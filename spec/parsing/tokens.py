@@ -27,7 +27,7 @@ EXPRESSION_WORDS = ("and", "or", "not", "implies", "in", "exists", "forall", "th
 LITERAL_WORDS = ("true", "false", "none", "self")
 TYPE_WORDS = ("bool", "nat", "int", "set", "of", "map", "list")
 CLAUSE_WORDS = (
-    *("led", "before", "beside"),
+    *("led", "before", "beside", "may", "overlap"),
     *("start", "timeout", "from", "to", "at", "with", "token", "elected", "by", "confirmed", "a", "quorum", "within"),
     *("ordered", "durable", "timer", "up", "until", "without", "since", "one", "given", "distinct", "output"),
 )

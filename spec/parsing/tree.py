@@ -141,6 +141,9 @@ class Builder(Transformer_NonRecursive[Token, Any]):
     def confirmed_by(self, _: Meta, children: list[Any]) -> Part:
         return Part("confirmed_by", (children[0], children[1]))
 
+    def may_overlap(self, _: Meta, __: list[Any]) -> Part:
+        return Part("may_overlap", True)
+
     def parameters(self, _: Meta, children: list[Any]) -> Part:
         return Part("parameters", tuple(children))
 
@@ -262,6 +265,7 @@ class Builder(Transformer_NonRecursive[Token, Any]):
             _find_part(children, "confirmed_by", None),
             self._span(meta),
             _find_part(children, "until", None),
+            _find_part(children, "may_overlap", False),
         )
 
     def writes(self, meta: Meta, children: list[Any]) -> syntax.WritesItem:

@@ -87,7 +87,7 @@ def check_leader(item: syntax.LeaderItem, names: Names) -> tuple[ir.Leader, tupl
     requirement = derive_requirement(item.condition, context, names) & as_leader.when(condition)
     # A process that is down is no leader, whatever its variables are.
     requirement = requirement.when(ir.IsUp(ir.Self(ProcessType(kind), item.span), item.span))
-    leader = ir.Leader(kind, condition, token, elected_by, confirmed, item.span, until)
+    leader = ir.Leader(kind, condition, token, elected_by, confirmed, item.span, until, item.may_overlap)
     return leader, _claim_requirement(requirement, ir.LEADER_CLAUSES, kind, item.span)
 
 

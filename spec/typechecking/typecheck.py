@@ -17,6 +17,7 @@ from typing import TypeVar
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
 from oneleader.spec.analysis.constants import reads_others
+from oneleader.spec.analysis.exclusion import require_exclusion
 from oneleader.spec.compound import CompoundType, Shape, flatten_parameters, parts_of, refer_to_part
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.linting.confirmation import find_unanswered_confirmations
@@ -148,6 +149,7 @@ def check_file(file: syntax.File) -> tuple[Protocol, tuple[Diagnostic, ...]]:
         assumptions=assumptions,
     )
     if not names.problems:
+        protocol = require_exclusion(protocol, names.create_local)
         names.problems.extend(check_structure(protocol))
         names.problems.extend(_check_timed_spec(protocol))
     if not names.problems:

@@ -18,11 +18,11 @@ DRAFT, FIX, NUMBERED_REQUESTS = (block.text for block in GUIDE if block.option("
 
 
 def check_exclusion(text):
-    return api.check(api.parse(text), properties=["one_active"], faults="none")
+    return api.check(api.parse(text), properties=["one_leader_at_a_time"], faults="none")
 
 
 def test_claim_races_with_a_late_heartbeat():
-    assert check_exclusion(DRAFT).counterexample.violated_property == "one_active"
+    assert check_exclusion(DRAFT).counterexample.violated_property == "one_leader_at_a_time"
 
 
 def test_fix_removes_the_race():

@@ -273,3 +273,13 @@ def test_released_certificate_with_forged_refutations_is_rejected(forge, tmp_pat
     certificate = shutil.copytree(AB86A01 / "certificate", tmp_path / "certificate")
     forge(certificate)
     assert recheck(certificate)[0] == 1
+
+
+def test_result_for_a_lease_with_two_leaders_holds_for_the_properties_that_it_lists(tmp_path):
+    certificate = unpack(V0_9_0 / "certificate-timed.tar.xz", tmp_path)
+    status, result = recheck(certificate)
+    assert (status, result["not_decided"]) == (0, ["one_leader_at_a_time"])
+    assert answer("recheck", str(certificate), str(V0_9_0 / "turns.elect"))[0] == 0
+    status, output = check_report(read_report("turns", V0_9_0), tmp_path)
+    assert status == 0
+    assert "one_leader_at_a_time" in output

@@ -30,7 +30,7 @@ from oneleader.modelcheck.render.environment import (
 from oneleader.modelcheck.render.facts import Fact
 from oneleader.modelcheck.render.labels import describe_property, list_property_names, summarize_properties
 from oneleader.modelcheck.render.layout import join_words
-from oneleader.modelcheck.render.overlap import OverlapWarning, warn_of_overlap
+from oneleader.modelcheck.render.overlap import OverlapWarning, find_unguarded_leader, warn_of_overlap
 from oneleader.modelcheck.render.report import describe_network
 from oneleader.modelcheck.replay.event_models import DEFAULT_BOUND, list_initial_numbers
 from oneleader.modelcheck.search.models import build_models
@@ -129,8 +129,8 @@ def list_gaps(proof: Proof, failure: ProofFailure | None) -> Iterator[Fact]:
 def warn_of_unproved_exclusion(proof: Proof, failure: ProofFailure | None) -> OverlapWarning | None:
     """Return the warning about two leaders at once, from the first check that has two candidates."""
     spec = proof.original
-    leader = spec.leader
-    if leader is None or leader.confirmed_by or proof.was_interrupted or (failure is not None and failure.is_real):
+    leader = find_unguarded_leader(spec)
+    if leader is None or proof.was_interrupted or (failure is not None and failure.is_real):
         return None
     sizes = tuple(3 if kind.name == leader.kind else 1 for kind in spec.kinds)
     bounds = tuple(Bound(*place, initial + DEFAULT_BOUND) for place, initial in list_initial_numbers(spec).items())

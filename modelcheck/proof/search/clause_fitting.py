@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from functools import lru_cache
 from itertools import count
 
@@ -10,7 +11,6 @@ from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration, extrac
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.parsing.parser import parse
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.source import Source
 from oneleader.spec.syntax import MessageItem
 from oneleader.spec.typechecking.typecheck import check
 
@@ -66,7 +66,7 @@ def _check_clauses(protocol: Protocol, text: str) -> tuple[tuple[ClauseDeclarati
     """Return the clauses of `text`, or else the numbers of its lines that have an error."""
     prefix = f"{protocol.source.text}\n\n"
     try:
-        extended, _ = check(Source(protocol.source.name, prefix + text))
+        extended, _ = check(replace(protocol.source, text=prefix + text))
     except SpecError as error:
         return (), frozenset(problem.span.line - prefix.count("\n") for problem in error.diagnostics)
     own_names = {claim.name for claim in protocol.properties}

@@ -30,7 +30,6 @@ from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.solving.discharge import discharge
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Network
-from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 
 
@@ -86,7 +85,7 @@ def repeat_stored_proof(attempts: Attempts, run: RunContext) -> Proof | Reason:
 def _repeat(outline: _Outline, attempts: Attempts, run: RunContext) -> Proof:
     original = omit_properties(attempts.protocol, outline.omitted) if outline.omitted else attempts.protocol
     text = format_clause_prefix(original, INFERRED_HEADING) + outline.text
-    extended = check(Source(original.source.name, text))[0] if outline.text else original
+    extended = check(replace(original.source, text=text))[0] if outline.text else original
     own = {claim.name for claim in original.properties}
     added = (claim for claim in extended.properties if claim.name not in own)
     inferred = tuple(extract_clause(extended, claim) for claim in added)

@@ -7,6 +7,7 @@ from dataclasses import field, replace
 from functools import cached_property
 
 from oneleader.spec import syntax
+from oneleader.spec.analysis import exclusion
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.formatting.format import format_source
 from oneleader.spec.formatting.quote import quote
@@ -59,7 +60,7 @@ def append_clauses(protocol: Protocol, words: tuple[ClauseDeclaration, ...]) -> 
     if not words:
         return protocol
     return check(
-        Source(protocol.source.name, format_clause_prefix(protocol, INFERRED_HEADING) + format_clauses(words))
+        replace(protocol.source, text=format_clause_prefix(protocol, INFERRED_HEADING) + format_clauses(words))
     )[0]
 
 
@@ -72,7 +73,7 @@ def append_user_clauses(protocol: Protocol, clauses: Source) -> Protocol:
     """Append user-written clauses to the spec. Raises SpecError with locations in the user's file."""
     prefix = format_clause_prefix(protocol, USER_CLAUSES_HEADING)
     try:
-        return check(Source(protocol.source.name, prefix + clauses.text))[0]
+        return check(replace(protocol.source, text=prefix + clauses.text))[0]
     except SpecError as problem:
         lines = prefix.count("\n")
         inside = [diagnostic for diagnostic in problem.diagnostics if diagnostic.span.line > lines]
@@ -96,7 +97,10 @@ def omit_properties(protocol: Protocol, names: Collection[str]) -> Protocol:
         is_named = isinstance(item, syntax.PropertyItem) and item.name.text in names
         if is_named or (isinstance(item, syntax.WritesItem) and item.span in spans):
             lines[item.span.line - 1 : end - 1] = [""] * (end - item.span.line)
-    return check(Source(source.name, "\n".join(lines) + "\n"))[0]
+    # Leaving out a property of the spec must neither bring in the standard one, nor give it another name.
+    keeps_standard = exclusion.find_standard_exclusion(protocol) is not None and set(names).isdisjoint(exclusion.NAMES)
+    omits_exclusion = protocol.timed and not keeps_standard
+    return check(Source(source.name, "\n".join(lines) + "\n", omits_exclusion))[0]
 
 
 def omit_voters(protocol: Protocol) -> Protocol:
@@ -109,9 +113,9 @@ def omit_voters(protocol: Protocol) -> Protocol:
     code = [token for token in list_code_tokens(text) if token.line in lines]
     commas = {code[index - 1].text: code[index - 2].start for index, token in enumerate(code) if token.text == "by"}
     end = code[-1].start + len(code[-1].text)
-    start, stop = commas["elected"], commas.get("confirmed", end)
+    start, stop = commas["elected"], commas.get("confirmed", code[-3].start if protocol.leader.may_overlap else end)
     shortened = text[:start] + text[stop:end] + "\n" * text.count("\n", start, stop) + text[end:]
-    return check(Source(protocol.source.name, shortened))[0]
+    return check(replace(protocol.source, text=shortened))[0]
 
 
 def list_omitted_properties(whole: Protocol, reduced: Protocol) -> tuple[str, ...]:

@@ -1,4 +1,4 @@
-"""Find out whether a spec lets two processes lead at once, which no standard property forbids.
+"""Find out whether a spec lets two processes lead at once, which no standard property of an untimed spec forbids.
 
 The result is only advice, so both questions are answered by sampling in the reference semantics, without a compiler.
 Random states show whether a property forbids two leaders, and random walks look for a run that has two.

@@ -45,7 +45,7 @@ class Mutation:
 def generate_mutants(protocol: Protocol, run: RunContext = DEFAULT_RUN) -> tuple[Mutation, ...]:
     """Return all valid mutants, ordered by the plausibility of their operator and then by line."""
     text = normalize_text(protocol.source.text)
-    file = parse(Source(protocol.source.name, text))
+    file = parse(replace(protocol.source, text=text))
     written = SourceText(text)
     known_warnings = {warning.message for warning in check(file.source)[1]}
     order = list(MutationOperator)
@@ -61,7 +61,7 @@ def _apply_edit(file: syntax.File, source: SourceText, slip: Edit, known_warning
     """Apply an edit, or return None if the result is not a valid spec or is a self-assignment."""
     text = source.text[: slip.start] + slip.instead + source.text[slip.end :]
     try:
-        protocol, warnings = check_file(_reparse(file, source, slip, Source(file.source.name, text)))
+        protocol, warnings = check_file(_reparse(file, source, slip, replace(file.source, text=text)))
     except SpecError:
         return None
     new = tuple(warning for warning in warnings if warning.message not in known_warnings)

@@ -55,6 +55,7 @@ from oneleader.report.verify import (
     parse_report,
 )
 from oneleader.runtime.configuration.errors import ConfigError
+from oneleader.spec.analysis.exclusion import find_standard_exclusion, omit_standard_exclusion
 from oneleader.spec.builtin import name_spec
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.formatting.render import sanitize_line
@@ -104,6 +105,8 @@ def check_report(request: ReportOptions) -> NoReturn:
         _reject(stored, faults)
     with exit_on_error(str(request.check)):
         protocol = check(source)[0]
+    unlisted = _find_unlisted_exclusion(stored, protocol)
+    protocol = omit_standard_exclusion(protocol) if unlisted else protocol
     with disable_reuse(), open_run(request, "report --check", source.sha256) as context:
         rechecked = _recheck_certificate(received, protocol, context)
         if rechecked is not None and rechecked.certified is None:
@@ -130,7 +133,15 @@ def check_report(request: ReportOptions) -> NoReturn:
             raise Exit(OPEN)
         with handle_output_errors():
             print_prose(*_describe_success(received, built, rechecked, result.unverified))
+            if unlisted:
+                print_prose(f"The report says nothing about `{unlisted}`, which `oneleader check` now checks too.")
         raise Exit(0)
+
+
+def _find_unlisted_exclusion(stored: Report, protocol: Protocol) -> str | None:
+    """Name the standard property about one leader at a time, if the author of the report did not know it."""
+    standard = None if is_this_build(stored.made_by) else find_standard_exclusion(protocol)
+    return None if standard is None or any(row.name == standard.name for row in stored.properties) else standard.name
 
 
 def _is_same_spec(expected: Protocol, source: Source, made_by: str) -> bool:

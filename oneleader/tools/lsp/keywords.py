@@ -104,6 +104,8 @@ WORDS: Mapping[str, str] = {
     "a": "Part of the phrase `a quorum`.",
     "within": "Introduces a time limit.",
     "until": "A generated node stops reporting itself as the leader once this timer is due.",
+    "may": "`may overlap` accepts two leaders at once, so that only fencing tokens protect the data.",
+    "overlap": "With `may overlap`, a timed spec does not have the standard property `one_leader_at_a_time`.",
     "ordered": "Orders the processes of this type, which enables `<`, `successor` and `predecessor`.",
     "output": "The application reads this variable. A node shows a value once its step is on disk.",
     "durable": "This variable is stored on disk and survives a restart.",

@@ -10,7 +10,7 @@ from oneleader.modelcheck.search.advice.overlap import Overlap, find_overlap
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import Protocol, Timing
 from tests.modelcheck.render.lease_support import EXCLUSION, TAKEOVER
 
 pytestmark = pytest.mark.slow
@@ -31,7 +31,7 @@ def list_models(protocol: Protocol, **options: object) -> list[Model]:
         ("safety few: size({w in worker if w.active}) <= 1", None),
         ("safety owns: forall w in worker: w.active implies forall d in db: d.owner == w", None),
         ("faults: restart\n" + EXCLUSION.replace("one_at_a_time", "calm without restart"), None),
-        ("timed: tick 1 s, delay 1 s", Overlap.NOT_DETERMINED),
+        ("timed: tick 1 s, delay 1 s", None),
     ],
     ids=["no property", "one process", "tokens", "pairs", "count", "owner", "without a fault", "timed"],
 )  # fmt: skip
@@ -39,10 +39,17 @@ def test_overlap_is_reported_unless_a_property_forbids_it(addition: str, expecte
     assert find_overlap(list_models(api.parse(f"{TAKEOVER}{addition}\n"))) is expected
 
 
-def test_walks_find_an_overlap_in_a_timed_lease() -> None:
-    protocol = api.parse(TAKEOVER.replace("giveup: 10 s", "giveup: 60 s") + "timed: tick 1 s, delay 1 s\n")
-    assert find_overlap(list_models(protocol)) is Overlap.POSSIBLE
-    assert "timed:" not in warn_of_overlap(protocol, list_models(protocol)).text
+def test_walks_find_an_overlap_if_an_option_adds_time() -> None:
+    protocol = api.parse(TAKEOVER.replace("giveup: 10 s", "giveup: 60 s"))
+    models = list_models(protocol, timing=Timing(tick=1000, delay=1000))
+    assert find_overlap(models) is Overlap.POSSIBLE
+    assert "timed:" not in warn_of_overlap(protocol, models).text
+
+
+@pytest.mark.parametrize("addition", ["", "timed: tick 1 s, delay 1 s\n"])
+def test_accepted_overlap_needs_no_warning(addition: str) -> None:
+    protocol = api.parse(TAKEOVER.replace("token epoch", "token epoch, may overlap") + addition)
+    assert warn_of_overlap(protocol, list_models(protocol)) is None
 
 
 @pytest.mark.parametrize(("old", "new"), [("token epoch", "token 1"), ("2 workers", "1 worker")])

@@ -29,7 +29,6 @@ from oneleader.modelcheck.semantics.properties import quorum_definitions
 from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Property, Read, Self
-from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from oneleader.spec.types import BoolType, EnumType, NatType, kind_of
 
@@ -81,7 +80,7 @@ def parse_candidates(setting: Setting, *, about_tokens: bool) -> list[Property]:
     texts = {name: text for name, text in _list_candidates(setting, about_tokens=about_tokens) if name not in words}
     declarations = "".join(f"\ninvariant {name} {text}\n" for name, text in texts.items())
     try:
-        extended, _ = check(Source(source.name, f"{source.text}\n{declarations}"))
+        extended, _ = check(replace(source, text=f"{source.text}\n{declarations}"))
     except SpecError:  # one of the bound variables has the same name as something in the spec
         return []
     return [lemma for lemma in extended.properties if lemma.name in texts]

@@ -29,6 +29,7 @@ from oneleader.modelcheck.semantics.timed import group_by_excluded_faults, with_
 from oneleader.outputs.system_files import is_left_over
 from oneleader.spec import syntax
 from oneleader.spec.analysis.constants import describe_assumption
+from oneleader.spec.analysis.exclusion import find_standard_exclusion, omit_standard_exclusion
 from oneleader.spec.analysis.own_quorum import QUORUM
 from oneleader.spec.analysis.step_properties import reads_of_step
 from oneleader.spec.diagnostics import SpecError
@@ -83,11 +84,13 @@ class Specs:
     """The original spec, and the `with_invariant` spec with the invariant.
 
     Either is None if it is unreadable or invalid under the claimed network and faults. `problems` gives the reasons.
+    Both lack the standard properties in `unlisted`, which the author of the certificate did not know.
     """
 
     original: Protocol | None
     with_invariant: Protocol | None
     problems: tuple[str, ...]
+    unlisted: tuple[str, ...] = ()
 
 
 def load_certificate_specs(folder: Path, claimed: CertificateContents) -> Specs:
@@ -101,6 +104,10 @@ def load_certificate_specs(folder: Path, claimed: CertificateContents) -> Specs:
             specs.append(None)
             problems.append(f"{name} cannot be read as a spec: {problem}")
     original, whole = specs
+    standard = original and find_standard_exclusion(original)
+    unlisted = () if standard is None or standard.name in _list_mentioned_properties(claimed) else (standard.name,)
+    if unlisted:
+        original, whole = (spec and omit_standard_exclusion(spec) for spec in specs)
     try:
         if whole is not None:
             with_time(whole, claimed.network, claimed.faults)
@@ -108,7 +115,12 @@ def load_certificate_specs(folder: Path, claimed: CertificateContents) -> Specs:
         return Specs(
             None, None, (*problems, f"the spec is invalid under the certificate's network and faults: {problem}")
         )
-    return Specs(original, whole, tuple(problems))
+    return Specs(original, whole, tuple(problems), unlisted)
+
+
+def _list_mentioned_properties(claimed: CertificateContents) -> set[str]:
+    stated = {name for group in claimed.groups for name in extract_claim_names(group.claims.properties)}
+    return stated | {word for line in claimed.manifest.left_open for word in re.split("[, ]", line)}
 
 
 def list_unclaimed_properties(original: Protocol, claimed: CertificateContents) -> tuple[str, ...]:
@@ -245,7 +257,7 @@ def verify_only_invariants_added(original: str, with_invariant: Protocol) -> Ite
     if not first.startswith(("invariant ", "define ")) or not all(map(_is_invariant_or_definition, added)):
         yield "proof.elect adds more than invariants to spec.elect"
         return
-    before = check(Source("spec.elect", original))[0]
+    before = check(replace(with_invariant.source, text=original))[0]
     stripped = replace(
         with_invariant, properties=tuple(claim for claim in with_invariant.properties if claim.span.line <= lines)
     )

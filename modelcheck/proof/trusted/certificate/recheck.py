@@ -55,6 +55,7 @@ from oneleader.modelcheck.render.report import describe_faults, describe_network
 from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.outputs import kinds
+from oneleader.spec.analysis.exclusion import omit_standard_exclusion
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
@@ -177,6 +178,8 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
     claimed = read_manifest(folder)
     solver = cvc5_version()
     specs = load_certificate_specs(folder, claimed)
+    if spec is not None and specs.unlisted:
+        spec = omit_standard_exclusion(spec)
     wrong = [*verify_file_hashes(folder, claimed.manifest.files), *verify_report(folder, claimed), *specs.problems]
     checked: list[SizeCheckResult] = []
     if specs.original is not None and specs.with_invariant is not None:
@@ -218,7 +221,7 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
     is_rebuilt = specs.original is not None and all(size.matches_stored for size in checked)
     if wrong and not is_rebuilt and _has_errata(claimed):
         wrong.append(ERRATA.format(author=claimed.manifest.made_by))
-    declared = [] if specs.original is None else property_names(specs.original)
+    declared = [] if specs.original is None else [*property_names(specs.original), *specs.unlisted]
     claimed_names = {name for claim in _iter_claims(claimed) for name in claim.properties}
     recovery = tuple((proof.goal, proof.size) for proof in claimed.manifest.recovery)
     claimed_names |= {

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from itertools import count
 
 from oneleader.modelcheck.proof.trusted.clauses import USER_CLAUSES_HEADING
@@ -104,7 +105,7 @@ class _Rewriter:
         source = self._protocol.source
         spec, clauses = _split_clauses(_apply_edits(source, self._edits))
         text = "\n\n".join((spec.rstrip("\n"), HEADING, *self._declarations)) + (clauses or "\n")
-        return check(Source(source.name, text))[0]
+        return check(replace(source, text=text))[0]
 
     def _choose_name(self, stem: str) -> str:
         name = next(name for number in count() if (name := stem + "_" * number) not in self._words)
