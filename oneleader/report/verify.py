@@ -257,8 +257,7 @@ def _compare_across_builds(received: ReceivedReport, computed: Report, protocol:
     stored, wording = received.report, received.wording
     # Unknown builds share the current wording too, so it does not show that a release wrote the report.
     is_released = _is_released(received) and (stored.made_by in RELEASED_ASSETS or wording != load_wording())
-    adopted = runs.adopt_run_lengths(computed, stored)
-    computed, has_other_run = adopted, adopted != computed
+    computed, adopted = runs.adopt_runs(computed, stored)
     wrong, unconfirmed = [*_list_unexplained_sections(stored, computed)], []
     if _is_wording_known(received):
         if not is_released and _hash_assets(received.text) != _hash_assets(_render_again(received)):
@@ -275,8 +274,7 @@ def _compare_across_builds(received: ReceivedReport, computed: Report, protocol:
     unverified = tuple(
         title for name, title in ENGINE_DEPENDENT.items() if getattr(stored, name) != getattr(computed, name)
     )
-    if has_other_run:
-        unverified += (runs.TITLE,)
+    unverified += adopted
     if stored.deployment and computed.deployment and stored.deployment.warnings != computed.deployment.warnings:
         unverified += ("the warnings about the configuration",)
     if stored.changes is not None and not is_authentic(stored.changes.baseline):

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import lzma
 from html.parser import HTMLParser
+from pathlib import Path
 
 HOSTILE = "</script><script>alert(1)</script><img src=x onerror=alert(2)> `*_|&lt; @all \N{RIGHT-TO-LEFT OVERRIDE}"
 
@@ -22,3 +24,7 @@ class Tags(HTMLParser):
 
     def handle_data(self, data: str) -> None:
         self.text += data
+
+
+def read_fixture(name: str) -> str:
+    return lzma.decompress((Path(__file__).parent / "formats" / f"{name}.html.xz").read_bytes()).decode()

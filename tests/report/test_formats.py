@@ -5,12 +5,12 @@ report is stored without its style sheets and script, which may change within a 
 of specs without generated code, written by release debf372c, which `tests/released` does not have.
 The certificate of version 4 claims only the guarantees of `raft`, and the reports of formats 3 to 6 are complete.
 The last two have a baseline, a node configuration and notes. Release 0.4.0 wrote `report-v4-unfinished` for a spec
-with a constant, an assumption and actions, with its prover disabled and a limit that stopped one `recovers` search."""
+with a constant, an assumption and actions, with its prover disabled and a limit that stopped one `recovers` search.
+Release 0.9.0 wrote those of format 7, which `tests/cli/reporting/test_verdicts.py` verifies."""
 
 from __future__ import annotations
 
 import json
-import lzma
 from pathlib import Path
 
 import pytest
@@ -23,14 +23,11 @@ from oneleader.report.properties import group_properties
 from oneleader.report.verify import ASSET, RELEASED_ASSETS, _hash_assets, parse_report
 from tests.modelcheck.proof.trusted.certificate.write_support import changed
 from tests.released.proofs_support import check_report, read_report, recheck, unpack
+from tests.report.page_support import read_fixture
 
 pytestmark = pytest.mark.slow
 
 FORMATS = Path(__file__).parent / "formats"
-
-
-def read_fixture(name: str) -> str:
-    return lzma.decompress((FORMATS / f"{name}.html.xz").read_bytes()).decode()
 
 
 @pytest.fixture
@@ -120,7 +117,7 @@ def test_version_4_certificate_holds(tmp_path: Path) -> None:
     assert (status, len(result["guarantees"])) == (0, 2)
 
 
-@pytest.mark.parametrize("name", ["report-v3", "report-v4", "report-v5", "report-v6"])
+@pytest.mark.parametrize("name", ["report-v3", "report-v4", "report-v5", "report-v6", "report-v8"])
 def test_report_holds_once_its_assets_are_released(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     html = read_fixture(name)
     monkeypatch.setitem(RELEASED_ASSETS, parse_report(html).report.made_by, _hash_assets(html))

@@ -37,7 +37,6 @@ from oneleader.report.checker import read_violation
 from oneleader.report.claims import HASH_DIGITS, list_findings
 from oneleader.report.earlier.built_in_specs import is_released_text
 from oneleader.report.earlier.errata import CERTIFICATE, Erratum, find_errata, list_changed_parts
-from oneleader.report.earlier.runs import OUTAGES_TITLE, adopt_outages
 from oneleader.report.earlier.scope import StatedScope, list_unrecorded_inputs
 from oneleader.report.earlier.weaker_results import list_undecided_claims
 from oneleader.report.model import (
@@ -173,12 +172,7 @@ def _verify(
 ) -> tuple[BuiltReport, VerificationResult]:
     """Compare a report with the one that is computed for its scope, and try any other way that could confirm it."""
     built = _compute_again(received, protocol, rechecked, scope, context)
-    computed = built.report
-    if scope.keeps_messages:  # Without loss, the random runs are others.
-        computed = adopt_outages(computed, received.report)
-    result = compare_reports(received, computed, built.evidence)
-    if computed != built.report:
-        result = replace(result, unverified=(*result.unverified, OUTAGES_TITLE))
+    result = compare_reports(received, built.report, built.evidence)
     if result.wrong and (other := scope.find_alternative(built.report, built.evidence)) is not None:
         found = built.found
         built, result = _verify(received, protocol, rechecked, other, context)

@@ -7,16 +7,27 @@ import re
 from msgspec.structs import replace
 
 from oneleader.report.earlier.wordings import list_statements, map_statements
-from oneleader.report.model import Report, Statement
+from oneleader.report.model import Report, Statement, get_kind
 from oneleader.report.phrases import describe_count
 
 TITLE = "the length of the counterexample"
 OUTAGES_TITLE = "the measured recovery times"
-FIGURE = re.compile(r"[\w.,]+( m?s| min)?")
+FIGURE = re.compile(r"[\w.,]+( m?s)?")
 """A number, a duration or the name of a timer."""
+TIME = re.compile(r"([0-9][0-9,]*(?:\.[0-9]+)?) (m?s)")
+SPREAD = 1.5
+"""The factor by which the typical outages of two sets of random runs may differ."""
 
 
-def adopt_run_lengths(computed: Report, stored: Report) -> Report:
+def adopt_runs(computed: Report, stored: Report) -> tuple[Report, tuple[str, ...]]:
+    """Return the computed report with the figures of the stored one's runs, and the titles of those that differed."""
+    with_lengths = _adopt_run_lengths(computed, stored)
+    with_outages = _adopt_outages(with_lengths, stored)
+    changes = ((TITLE, with_lengths != computed), (OUTAGES_TITLE, with_outages != with_lengths))
+    return with_outages, tuple(title for title, differs in changes if differs)
+
+
+def _adopt_run_lengths(computed: Report, stored: Report) -> Report:
     """Return the computed report with the lengths of the runs that the stored one shows. Its claims must state them."""
     pairs = zip(computed.runs, stored.runs, strict=False)
     lengths = [[describe_count(len(run.played.frames) - 1, "step") for run in pair] for pair in pairs]
@@ -28,8 +39,10 @@ def adopt_run_lengths(computed: Report, stored: Report) -> Report:
     return map_statements(computed, adopt)
 
 
-def adopt_outages(computed: Report, stored: Report) -> Report:
-    """Return the computed report with the stored figures of each outage, provided that they are mere figures."""
+def _adopt_outages(computed: Report, stored: Report) -> Report:
+    """Return the computed report with the stored figures of each outage, if other random runs could have given them."""
+    # A report that needs old messages is verified on a network without loss.
+    has_other_network = any(gap.kind == "condition.old_messages" for gap in list_statements(stored.not_claimed))
     stated = {
         str(statement.values.get("name")): statement
         for statement in list_statements(stored.claims)
@@ -43,10 +56,19 @@ def adopt_outages(computed: Report, stored: Report) -> Report:
         figures = {key: old.values.get(key, "") for key in ("typical", "longest")}
         parts = list_statements(figures)
         words = (str(value) for part in parts for value in part.values.values() if not isinstance(value, Statement))
-        is_plain = all(isinstance(figure, Statement) for figure in figures.values()) and all(
-            map(FIGURE.fullmatch, words)
-        )
-        is_about_outages = all(part.kind.startswith("outage.") for part in parts)
-        return replace(statement, values=statement.values | figures) if is_plain and is_about_outages else statement
+        kinds = map(get_kind, (*figures.values(), *parts))
+        is_plain = all(kind.startswith("outage.") for kind in kinds) and all(map(FIGURE.fullmatch, words))
+        typical, own = _read_seconds(figures["typical"]), _read_seconds(statement.values["typical"])
+        is_near = has_other_network or own / SPREAD <= typical <= own * SPREAD
+        is_plausible = is_near and 0 <= typical <= _read_seconds(figures["longest"])
+        return replace(statement, values=statement.values | figures) if is_plain and is_plausible else statement
 
     return map_statements(computed, adopt)
+
+
+def _read_seconds(figure: object) -> float:
+    """Return the time that a statement about outages has, or a negative number if it has none."""
+    for part in list_statements(figure):
+        if time := TIME.fullmatch(str(part.values.get("time"))):
+            return float(time[1].replace(",", "")) / (1000 if time[2] == "ms" else 1)
+    return -1.0

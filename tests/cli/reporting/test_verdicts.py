@@ -1,7 +1,6 @@
 """A report reaches the verdict of `check`, shows it in every form, and a reader confirms it."""
 
 import json
-import lzma
 import re
 from pathlib import Path
 
@@ -10,11 +9,13 @@ from msgspec import to_builtins
 from msgspec.structs import replace
 
 from oneleader.report import checker
+from oneleader.report.earlier.wordings import map_statements
 from oneleader.report.html import render_page
 from oneleader.report.markdown import render_markdown
-from oneleader.report.verify import parse_report
+from oneleader.report.verify import ASSET, parse_report
 from tests.compiler import needs_compiler
-from tests.paths import ROOT
+from tests.released.places import V0_9_0
+from tests.report.page_support import read_fixture
 from tests.support.commands import run_cli
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
@@ -41,7 +42,7 @@ UNDECIDED = f"""{COUNTER}recovers far: size(node) == 1 or exists n in node: n.co
 check small: 1, 2 nodes, count <= 1
 """
 BEYOND_BOUNDS = f"{COUNTER}safety low: count < 3\ncheck small: 2 nodes, count <= 2\n"
-LIVELOCK = (ROOT / "tests/released/0e817070/watchdog.elect").read_text(encoding="utf-8")
+LIVELOCK = (V0_9_0 / "watchdog.elect").read_text(encoding="utf-8")
 
 
 @pytest.fixture(autouse=True)
@@ -157,11 +158,29 @@ def test_report_is_unknown_if_its_configuration_is_not_covered(nodes, status):
 
 
 @pytest.mark.usefixtures("default_walks")
-@pytest.mark.parametrize("name", ["later-check", "undecided", "beyond-bounds", "lost-message", "vacuous", "overlap"])
+@pytest.mark.parametrize(
+    "name", ["later-check", "undecided", "beyond-bounds", "lost-message", "lost-reply", "vacuous", "overlap"]
+)
 def test_report_of_format_7_holds_although_the_rules_are_stricter(name):
     """Release 0.9.0 wrote these with status 0. Today, each of the specs is violated or unknown."""
-    page = lzma.decompress((ROOT / f"tests/report/formats/report-v7-{name}.html.xz").read_bytes())
-    Path("out.html").write_bytes(page)
+    Path("out.html").write_text(read_fixture(f"report-v7-{name}"), encoding="utf-8")
     result = run_cli("report", "--check", "out.html")
     assert result.returncode == 0, result.stdout
-    assert ("delayed messages" in " ".join(result.stdout.split())) == (name == "lost-message")
+    assert ("delayed messages" in " ".join(result.stdout.split())) == name.startswith("lost-")
+
+
+@pytest.mark.usefixtures("default_walks")
+@pytest.mark.parametrize(
+    ("kind", "time"), [("outage.recovery", "50 ms"), ("outage.longest", "0 ms"), ("outage.longest", "9 s, proved")]
+)
+def test_earlier_report_with_an_implausible_outage_is_rejected(kind, time):
+    received = parse_report(read_fixture("report-v7-outages"))
+    forged = map_statements(
+        received.report, lambda part: replace(part, values=part.values | {"time": time}) if part.kind == kind else part
+    )
+    assert forged != received.report
+    assets = iter(ASSET.findall(received.text))
+    page = render_page(forged, received.certificate, received.measured, wording=received.wording)
+    Path("out.html").write_text(ASSET.sub(lambda _: next(assets), page), encoding="utf-8")
+    result = run_cli("report", "--check", "out.html")
+    assert (result.returncode, "- claims[" in result.stdout) == (1, True)
