@@ -59,7 +59,8 @@ class Survivors:
             )
             for kind, names, group in zip(model.protocol.kinds, model.names, state.processes, strict=True)
         )
-        self.start = self._isolate(state._replace(processes=processes, sides=()))
+        packets = frozenset() if model.network.loss else state.packets
+        self.start = self._isolate(state._replace(processes=processes, packets=packets, sides=()))
         self.steps = 0
 
     @property

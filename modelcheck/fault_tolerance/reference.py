@@ -304,7 +304,7 @@ def impose_scenario(model: Model, state: State, side: frozenset[Name]) -> Restri
     return RestrictedState(
         State(
             processes,
-            frozenset(packet for packet in state.packets if _arrives(packet, side)),
+            frozenset(packet for packet in state.packets if _arrives(packet, side) and not model.network.loss),
             frozenset(link for link in state.links if _arrives(link, side)),
             sides=(),
             spent=(),

@@ -38,7 +38,7 @@ def compute_flags(space: Elections, side: frozenset[Name], withheld: Aids, extra
     gone = tuple(name for names in space.model.names for name in names if name not in side)
     limit, phase = space.limits.max_graph_states, Phase.CUT_OFF
     with open_graph(space.compiled, replace(space.limits, max_graph_states=limit + extra_states)) as future:
-        future.withhold(withheld)
+        future.withhold(withheld | space.model.withheld)
         future.seed(space.reached, (gone,), phase)
         try:
             future.recover(phase)

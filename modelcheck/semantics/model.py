@@ -194,7 +194,7 @@ class Model(Instance):
     """
 
     withheld: frozenset[str] = frozenset()
-    """The inputs that are not called after faults stop."""
+    """The inputs that are not called after faults stop, and any other aids that are withheld from then on."""
 
     def is_spared(self, sender: Name, receiver: Name) -> bool:
         """Return whether a link is exempt from loss and duplication."""

@@ -87,8 +87,6 @@ def build_tolerance_section(
         further = (result for tolerance in tolerances.values() for result in tolerance.further)
         if own := merge_needs(need for result in further for need in result.needs if need not in needs):
             remarks.append(state("tolerance.needs_of_kind", conditions=describe_conditions(own)))
-        if any(tolerance.may_need_lost_messages(evidence.protocol.network) for tolerance in tolerances.values()):
-            remarks.append(state("tolerance.delayed_messages"))
     if subject.actions:
         kind = "tolerance.idle_actions" if subject.idle_actions else "tolerance.actions"
         remarks.append(state(kind, names=quote_names(subject.idle_actions or subject.actions)))

@@ -1,4 +1,4 @@
-"""`prove`, `compare`, `report` and `generate` state the condition on timers that `check` finds."""
+"""`prove`, `compare`, `report` and `generate` fail for the livelock that `check` finds."""
 
 import json
 
@@ -34,7 +34,6 @@ safety helps_or_waits: helps or armed(silence)
 recovers somebody_serves: exists n in node: n.helps or not n.jammed
 check quick: 3 nodes
 """
-NEEDS = {"somebody_serves": [{"inputs": [], "old_messages": False, "certain": True, "untimely_timeouts": True}]}
 
 
 @pytest.fixture
@@ -52,10 +51,11 @@ def test_prove_fails_for_the_livelock(run, options):
     assert (result.returncode, marks["somebody_serves"], marks["keeps_beating"]) == (1, "violated", "proved")
 
 
-def test_compare_states_the_condition(run, tmp_path):
+def test_compare_fails_for_the_livelock(run, tmp_path):
     (tmp_path / "spec.elect").write_text(SPEC + "leader if node == {self} with token 1\n")
     result = run("compare", "spec.elect", "--nodes", "3", "--no-prove", "--trials", "2", "--json")
-    assert json.loads(result.stdout)["sizes"][0]["check"]["needs"] == NEEDS
+    marks = {row["property"]: row["mark"] for row in json.loads(result.stdout)["table"]}
+    assert (result.returncode, marks["somebody_serves"]) == (1, "violated")
 
 
 def test_json_names_a_dead_end_beyond_the_bounds(run, tmp_path):

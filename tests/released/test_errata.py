@@ -1,5 +1,7 @@
 """Some releases mistranslated some constructs. Their false claims are rejected, and their true ones verify."""
 
+import re
+
 import msgspec
 import pytest
 
@@ -69,15 +71,21 @@ def test_every_named_erratum_is_in_the_manual():
 
 
 @pytest.mark.parametrize(
-    ("name", "word", "expected"),
-    [("catch_up", "`leads_to`", 3), ("gives_up", "`recovers`", 1), ("napping", "resume", 1)],
+    ("name", "releases", "expected"), [("catch_up", ["0.8.0"], 3), ("gives_up", ["0.10.0", "0.8.0"], 1)]
 )
-def test_rejected_report_names_only_its_erratum(name, word, expected, tmp_path):
+def test_rejected_report_names_only_its_errata(name, releases, expected, tmp_path):
     html = (extract(V0_7_0 / "errata.tar.xz") / f"{name}.html").read_text(encoding="utf-8")
     status, output = check_report(html, tmp_path)
-    assert (status, [word in construct for construct in list_named(output)]) == (expected, [True]), output
+    word = "`leads_to`" if name == "catch_up" else "`recovers`"
+    assert (status, [word in construct for construct in list_named(output)]) == (expected, [True] * len(releases))
+    assert re.findall(r"\(fixed in (\S+)\)", " ".join(output.split())) == releases
     status, output = check_report(html.replace("<body>", "<body><p>Proved.</p>"), tmp_path)
     assert (status, list_named(output)) == (1, [])
+
+
+def test_report_without_a_leader_holds_if_only_a_lost_message_could_resume_it(tmp_path):
+    html = (extract(V0_7_0 / "errata.tar.xz") / "napping.html").read_text(encoding="utf-8")
+    assert check_report(html, tmp_path)[0] == 0
 
 
 @pytest.mark.parametrize(

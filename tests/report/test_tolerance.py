@@ -18,7 +18,6 @@ from oneleader.report.model import ToleranceRow, ToleranceSection, state
 from oneleader.report.tolerance import build_tolerance_section
 from oneleader.report.wording import load_wording
 from oneleader.sizing.compare.tolerance import Tolerance, count_crashes
-from oneleader.spec.protocol import Network
 from tests.modelcheck.proof.trusted.certificate.write_support import SPEC
 from tests.report.made import (
     LEASE,
@@ -143,19 +142,22 @@ def test_each_process_type_has_its_own_number_of_crashes() -> None:
     assert figures == {"client": str(max(cluster.counts)), "lock_service": "0", "storage": "0"}
 
 
-def test_number_for_one_process_type_names_its_input_and_delayed_messages() -> None:
+def test_number_for_one_process_type_names_its_input() -> None:
     def survives(_, __, scenario):
         if any(name.kind != "client" for name in scenario.down):
             return make_scenario_result(scenario, Answer.DOES_NOT)
         needs = (Need(frozenset({"force"})),) if len(scenario.down) > 1 else ()
         return replace(make_scenario_result(scenario, Answer.SURVIVES), needs=needs)
 
-    def list_remarks(network: Network) -> set[str]:
-        evidence = Evidence(replace(LEASE, network=network))
-        cluster = evidence.subject.list_clusters()[0]
-        section = build_tolerance_section(evidence, {cluster: count_crashes(LEASE, cluster.counts, survives)})
-        return {remark.kind for remark in section.remarks}
+    evidence = Evidence(LEASE)
+    cluster = evidence.subject.list_clusters()[0]
+    section = build_tolerance_section(evidence, {cluster: count_crashes(LEASE, cluster.counts, survives)})
+    assert "tolerance.needs_of_kind" in {remark.kind for remark in section.remarks}
 
-    losing, keeping = list_remarks(Network(True, False, False)), list_remarks(Network(True, True, True))
-    assert "tolerance.needs_of_kind" in losing
-    assert keeping - losing == {"tolerance.delayed_messages"}
+
+def test_stored_caveat_about_delayed_messages_is_accepted() -> None:
+    first, last = state("tolerance.from_compare"), state("tolerance.without_quorum")
+    computed = ToleranceSection(columns=(), rows=(), remarks=(first, last))
+    stored = ToleranceSection(columns=(), rows=(), remarks=(first, state("tolerance.delayed_messages"), last))
+    assert restrict_tolerance(stored, computed, RAFT) == stored
+    assert restrict_tolerance(computed, computed, RAFT) == computed

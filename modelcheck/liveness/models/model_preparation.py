@@ -13,6 +13,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.analysis.number_bounds import derive_caps
 from oneleader.modelcheck.analysis.reductions import ALWAYS_ARMED, DEAD_MESSAGES, REBASED, SYMMETRY
+from oneleader.modelcheck.liveness.models.needs import NO_AIDS, ONLY_OLD_MESSAGES
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.spec.instance import Caps
@@ -72,7 +73,10 @@ def get_leads_to_increment(model: Model) -> int:
 
 
 def prepare_election_model(model: Model, raised_by: int) -> Model:
-    """Return the model for queries about elections. It keeps the leader history and raises link bounds too."""
+    """Return the model for queries about elections. It keeps the leader history and raises link bounds too.
+
+    No election may rely on a message from before the failure if the network can lose it.
+    """
     protocol = replace(model.protocol, properties=())
     return replace(
         model,
@@ -83,6 +87,7 @@ def prepare_election_model(model: Model, raised_by: int) -> Model:
         lower=model.caps,
         channel=model.channel + raised_by,
         lower_channel=model.channel,
+        withheld=ONLY_OLD_MESSAGES if model.network.loss and model.network.is_growing_set else NO_AIDS,
     )
 
 

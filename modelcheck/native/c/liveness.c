@@ -586,14 +586,9 @@ API int graph_reach(struct graph *g, uint64_t pause)
     return keep_going(g) ? EXHAUSTED : g->status;
 }
 
-/* Write the seed that state `i` of `from` becomes when the processes in `mask` are down. Returns 0 if it is exempt. */
-API int graph_seed_of(struct graph *g, const struct graph *from, uint32_t i, uint64_t mask, int phase, uint64_t *out)
+static void make_seed(const struct graph *g, const uint64_t *source, uint64_t mask, int phase, uint64_t *out)
 {
     uint64_t emptied[MODEL_WORDS];
-    const uint64_t *source = state_at(from, i);
-    modes_of(g);
-    if (phase >= LEFT && model_is_not_asked(source, mask))
-        return 0;
     if (g->loses_messages) {
         model_without_messages(source, emptied);
         source = emptied;
@@ -602,6 +597,15 @@ API int graph_seed_of(struct graph *g, const struct graph *from, uint32_t i, uin
         model_silenced(source, mask, phase, out);
     else
         model_canonical(source, out);
+}
+
+/* Write the seed that state `i` of `from` becomes when the processes in `mask` are down. Returns 0 if it is exempt. */
+API int graph_seed_of(struct graph *g, const struct graph *from, uint32_t i, uint64_t mask, int phase, uint64_t *out)
+{
+    modes_of(g);
+    if (phase >= LEFT && model_is_not_asked(state_at(from, i), mask))
+        return 0;
+    make_seed(g, state_at(from, i), mask, phase, out);
     return 1;
 }
 
@@ -642,10 +646,7 @@ API int graph_seeds_of(struct graph *g, const struct graph *from, uint64_t mask,
     modes_of(g);
     for (uint64_t number = 0; number < from->count && not_cancelled(g); number++) {
         uint64_t state[MODEL_WORDS];
-        if (phase >= LEFT)
-            model_silenced(state_at(from, number), mask, phase, state);
-        else
-            model_canonical(state_at(from, number), state);
+        make_seed(g, state_at(from, number), mask, phase, state);
         out[number] = state_find(g, state);
     }
     return g->status;

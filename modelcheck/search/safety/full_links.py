@@ -38,17 +38,19 @@ def account_for_full_links(verdict: Verdict, check: Check, options: Options) -> 
     """Return the verdict of a finished check, corrected for the safety searches in which a link has filled up."""
     searches = list(verdict.explorations)
     for index, search in enumerate(searches):
-        if search.model.protocol.timed and search.is_safe and not search.is_proved and _fills_link(search):
-            searches[index] = _reconsider(search, check, options)
-            if searches[index].answer is Answer.VIOLATED or searches[index].is_interrupted:
-                break
+        searches[index] = corrected = correct_for_full_link(search, check, options)
+        if corrected is not search and (corrected.answer is Answer.VIOLATED or corrected.is_interrupted):
+            break
     if all(new is old for new, old in zip(searches, verdict.explorations, strict=True)):
         return verdict
     return build_verdict(verdict.protocol, verdict.check, searches, verdict.skipped_models)
 
 
-def _reconsider(search: Exploration, check: Check, options: Options) -> Exploration:
+def correct_for_full_link(search: Exploration, check: Check, options: Options) -> Exploration:
+    """Return one result of a check, corrected in the same way."""
     model = search.model
+    if not (model.protocol.timed and search.is_safe and not search.is_proved and _fills_link(search)):
+        return search
     is_stated = model.channel != DEFAULT_CHANNEL or all(row.channel for row in check.rows if model.sizes in row.sizes)
     if is_stated:
         return _add_condition(search, model.channel)

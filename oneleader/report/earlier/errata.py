@@ -82,6 +82,12 @@ def _has_int_progress(protocol: Protocol) -> bool:
 
 
 ERRATA = (
+    Erratum(
+        "0.10.0",
+        "`recovers` on a network with `loss`, `duplication` and `reordering`",
+        (RECOVERS, *TABLES),
+        lambda protocol: protocol.network.is_growing_set,
+    ),
     Erratum("0.9.0", "Safety in a `timed` spec whose check states no `channel`", SAFETY_PARTS, _is_timed),
     Erratum(
         "0.9.0",

@@ -24,6 +24,7 @@ from oneleader.report.model import (
     Text,
     ToleranceSection,
     get_kind,
+    state,
 )
 from oneleader.report.properties import LIVENESS_KIND_NAMES
 from oneleader.spec.configuration import format_restrictions
@@ -148,7 +149,9 @@ def restrict_tolerance(stored: ToleranceSection, computed: ToleranceSection, pro
         else new
         for old, new in zip(stored.rows, computed.rows, strict=True)
     )
-    remarks = (next((old for old in stored.remarks if _is_less_certain(old, new)), new) for new in computed.remarks)
+    remarks = [next((old for old in stored.remarks if _is_less_certain(old, new)), new) for new in computed.remarks]
+    if (caveat := state("tolerance.delayed_messages")) in stored.remarks:  # Searches up to 0.9.0 lost no message.
+        remarks.insert(stored.remarks.index(caveat), caveat)
     return msgspec.structs.replace(computed, rows=tuple(rows), remarks=tuple(remarks))
 
 

@@ -28,8 +28,6 @@ def recommend(comparison: Comparison) -> str:
         return ""
     if any(size.explored.answer is Answer.VIOLATED or size.tolerance.split_brain for size in sizes):
         return ""
-    if any(result.trace is not None and not result.is_stall for size in sizes for result in size.timely):
-        return ""  # A dead end is a violation, which the model check may have missed.
     if is_refuted_by_trials(comparison):
         return ""
     advice, unaided = _choose(comparison), withhold_inputs(comparison)

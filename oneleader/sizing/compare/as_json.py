@@ -28,6 +28,7 @@ from oneleader.modelcheck.render.json_parts import (
     to_builtins,
     with_description,
 )
+from oneleader.modelcheck.render.table_json import RowPart, convert_table
 from oneleader.modelcheck.search import verdict
 from oneleader.sizing.compare.advice import recommend
 from oneleader.sizing.compare.columns import list_columns
@@ -37,6 +38,7 @@ from oneleader.sizing.compare.result import Assumptions, Comparison, SizeResult,
 from oneleader.sizing.compare.tolerance import Tolerance
 from oneleader.sizing.compare.trials import Elections
 from oneleader.sizing.compare.unaided import withhold_inputs
+from oneleader.sizing.compare.verdict import tabulate_comparison
 from oneleader.sizing.compare.write_latency import Writes
 from oneleader.sizing.compare.zones import Placement
 from oneleader.sizing.trials.estimates import Estimate
@@ -359,11 +361,14 @@ class ComparisonFile(Part):
     placements: Annotated[list[PlacementPart], with_description("One entry for each value of `--zones`.")]
     assume: Assumed | UnsetType = UNSET
     timer_advice: TimerAdvicePart | UnsetType = UNSET
+    table: Annotated[
+        list[RowPart] | UnsetType, with_description("The properties and `fault_tolerance` against the sizes.")
+    ] = UNSET
 
 
-def comparison_to_json(comparison: Comparison, exit_status: int) -> dict[str, Any]:
+def comparison_to_json(comparison: Comparison) -> dict[str, Any]:
     """Convert a comparison to plain values for `json.dumps`. Infinite values become null."""
-    sizes = [_convert_size(size) for size in comparison.of_sizes]
+    table, sizes = tabulate_comparison(comparison), [_convert_size(size) for size in comparison.of_sizes]
     placements = [_convert_placement(placement) for placement in comparison.placements]
     if (unaided := withhold_inputs(comparison)) is not None:
         sizes = [
@@ -383,7 +388,8 @@ def comparison_to_json(comparison: Comparison, exit_status: int) -> dict[str, An
             version=1,
             protocol=comparison.protocol.name,
             spec_sha256=comparison.protocol.source.sha256,
-            exit_status=exit_status,
+            exit_status=table.exit_status,
+            table=convert_table(table),
             seconds=round(comparison.seconds, 3),
             assumptions=_convert_assumptions(comparison.assumptions),
             sizes=sizes,

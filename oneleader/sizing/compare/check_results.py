@@ -11,8 +11,9 @@ from oneleader.modelcheck.compilation_check.requests import request_constants_ch
 from oneleader.modelcheck.liveness.models.needs import Need
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.reuse import recall_or_compute
+from oneleader.modelcheck.search.safety.full_links import correct_for_full_link
 from oneleader.modelcheck.search.schedule.checks import Options, explore
-from oneleader.modelcheck.search.verdict import Answer, Exploration, collect_needs
+from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, collect_needs
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.source_check.pending import defer_checks, wait_for_checks
 from oneleader.spec.immutable import immutable
@@ -41,6 +42,7 @@ class CheckSummary:
     `states` counts the explored states, after the symmetry reduction that `symmetry` describes. `is_whole` is true if
     the search covered every state within the bounds. `needs` has the conditions of the `recovers` properties, by name.
     `tested` names those that `answer` does not cover. `safety` is None unless safety is known to hold in some runs.
+    `violated` names a property that is false.
     """
 
     states: int
@@ -53,6 +55,7 @@ class CheckSummary:
     needs: Mapping[str, tuple[Need, ...]] = field(default_factory=dict)
     tested: tuple[str, ...] = ()
     safety: SafetyScope | None = None
+    violated: str = ""
 
 
 UNCHECKED = CheckSummary(0, False, "", "none", Answer.UNKNOWN, "", 0.0)
@@ -63,10 +66,25 @@ def build_size_models(protocol: Protocol, row: Row, sizes: tuple[int, ...], opti
     return build_models(protocol, Check("compare", (replace(row, sizes=(sizes,)),)), options, merges_orders=True)
 
 
-def _explore_confirmed(model: Model, options: Options) -> Exploration:
+def explore_in_row(
+    model: Model, row: Row, options: Options, *, reuse: bool = False, asks_liveness: bool = True
+) -> Exploration:
+    """Decide one model of a row as `check` does."""
+    search = explore(model, options, reuse=reuse, asks_liveness=asks_liveness)
+    return correct_for_full_link(search, Check("compare", (replace(row, sizes=(model.sizes,)),)), options)
+
+
+def name_violation(search: Exploration) -> str:
+    """Return the property that a search has found to be false, or an empty string."""
+    if search.trace is not None and search.trace.violation is not None:
+        return search.trace.violation.property
+    return next((entry.name for entry in search.properties if entry.result is Result.VIOLATED), "")
+
+
+def _explore_confirmed(model: Model, row: Row, options: Options) -> Exploration:
     """Call `explore`, and wait for its checks even after a liveness violation, because safety has its own result."""
     with defer_checks(options.run) as run:
-        result = explore(model, options.with_run(run))
+        result = explore_in_row(model, row, options.with_run(run))
         if (result.is_safe or result.answer is Answer.UNKNOWN) and not result.is_interrupted:
             wait_for_checks(run)
     return result
@@ -98,7 +116,7 @@ def _check_models(protocol: Protocol, row: Row, sizes: tuple[int, ...], options:
         share = max(states // len({model.given for model in models}), min(states, budgets.BRIEF_COMPARISON_STATES))
         options = options.with_limits(max_states=share)
     for model in models:
-        explorations.append(_explore_confirmed(model, options))
+        explorations.append(_explore_confirmed(model, row, options))
         if explorations[-1].answer is Answer.VIOLATED or explorations[-1].is_interrupted:
             break
         # With a limit on states, safety is decided in another way. More searches that are cut short would add nothing.
@@ -121,4 +139,5 @@ def _check_models(protocol: Protocol, row: Row, sizes: tuple[int, ...], options:
         collect_needs(explorations),
         tuple(dict.fromkeys(name for exploration in explorations for name in exploration.tested)),
         SafetyScope() if is_safe else None,
+        name_violation(worst),
     )

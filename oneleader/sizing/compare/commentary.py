@@ -99,7 +99,8 @@ def _list_size_warnings(protocol: Protocol, size: SizeResult) -> Iterator[str]:
         yield f"{name}: with {_list_examples(protocol, cases)}, a leader can be elected {describe_needs(needs)}"
     for claim, needs in size.explored.needs.items():
         yield f"{name}: {claim} {'passes' if claim in size.explored.tested else 'holds'} {describe_needs(needs)}"
-    yield from (f"{name}: {warning}" for warning in warn_of_timely_findings(size.timely))
+    conditions = [result for result in size.timely if not result.fails_strictly]
+    yield from (f"{name}: {warning}" for warning in warn_of_timely_findings(conditions))
     for claim in size.explored.tested:
         yield f"{name}: {claim} is only tested on random states"
     keeping_leader = [case for case in size.tolerance.crashes if case.answer is Survival.KEEPS]

@@ -24,7 +24,7 @@ from oneleader.sizing.compare.trials import SimulationResult, allows_all_trials
 from oneleader.sizing.compare.write_latency import Writes, writes_of
 from oneleader.sizing.compare.zones import Layout, Placement, analyze_placement
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import PropertyKind, Protocol
 
 
 @immutable
@@ -142,7 +142,7 @@ class Record:
             return check, proof, None
         assert trace.violation is not None
         reason = f"{trace.violation.property}: violated after {len(trace)} steps, in a run that the prover found"
-        return _mark_violated(check, reason), replace(proof, status=NOT_PROVED), trace
+        return _mark_violated(check, trace.violation.property, reason), replace(proof, status=NOT_PROVED), trace
 
     def summarize(self, seconds: float = 0.0) -> Comparison:
         """Return the results so far. Every size must have a fault tolerance."""
@@ -166,9 +166,13 @@ class Record:
         )
 
     def _get_tolerance(self, nodes: int) -> Tolerance:
-        evidence = self.cells[nodes].tolerance
-        assert evidence is not None
-        return evidence.tolerance
+        """Return the tolerance. Its searches and proofs may fire any timer, so a livelock leaves it open."""
+        cells = self.cells[nodes]
+        assert cells.tolerance is not None
+        stalls = (item for item in cells.timely if item.fails_strictly and item.claim.kind is PropertyKind.RECOVERS)
+        if (stall := next(stalls, None)) is None:
+            return cells.tolerance.tolerance
+        return cells.tolerance.tolerance.withdraw(f"{stall.claim.name} fails with realistic timing")
 
     def _build_model_uncached(self, nodes: int) -> Model:
         request = self.request
@@ -180,7 +184,8 @@ class Record:
             self.request.protocol, cells.sizes, tolerance, self.request.assumptions.each
         )
         figures = compute_quorum(model), tolerance, availability, self._sample_writes(cells.nodes)
-        return SizeResult(cells.nodes, model, *figures, None, None, "", *self.judge_safety(cells), timely=cells.timely)
+        size = SizeResult(cells.nodes, model, *figures, None, None, "", *self.judge_safety(cells), timely=cells.timely)
+        return _add_timely_failure(size)
 
     def _sample_writes_uncached(self, nodes: int) -> Writes | None:
         assumptions, world = self.request.assumptions, self.request.assumptions.world
@@ -193,8 +198,22 @@ class Record:
         )
 
 
-def _mark_violated(check: CheckSummary, reason: str) -> CheckSummary:
-    return replace(check, answer=Answer.VIOLATED, reason=reason, safety=None)
+def _mark_violated(check: CheckSummary, name: str, reason: str) -> CheckSummary:
+    return replace(check, answer=Answer.VIOLATED, reason=reason, safety=None, violated=name)
+
+
+def _add_timely_failure(size: SizeResult) -> SizeResult:
+    """Let a run that fails with realistic timing refute its property. Safety keeps its result."""
+    failed = next((result for result in size.timely if result.fails_strictly), None)
+    if failed is None or size.explored.answer is Answer.VIOLATED:
+        return size
+    assert failed.trace is not None and failed.trace.violation is not None
+    name = failed.claim.name
+    reason = failed.trace.violation.verdict or f"{name} is violated"
+    proof = replace(size.proof, recovers=tuple(other for other in size.proof.recovers if other != name))
+    return replace(
+        size, explored=replace(size.explored, answer=Answer.VIOLATED, reason=reason, violated=name), proof=proof
+    )
 
 
 def _add_trials(protocol: Protocol, size: SizeResult, trials: Sequence[SimulationResult]) -> SizeResult:
@@ -207,5 +226,5 @@ def _add_trials(protocol: Protocol, size: SizeResult, trials: Sequence[Simulatio
     reason = f"{failed.violated}: in a simulated trial, {failed.problem}"
     if size.proof.status == PROVED:
         reason += "; this contradicts the proof, so Oneleader has a bug"
-    explored, proof = _mark_violated(size.explored, reason), replace(size.proof, status=NOT_PROVED)
+    explored, proof = _mark_violated(size.explored, failed.violated, reason), replace(size.proof, status=NOT_PROVED)
     return replace(size, explored=explored, proof=proof, violated_in_trial=failed.violated)

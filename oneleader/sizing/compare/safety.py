@@ -18,13 +18,20 @@ from oneleader.modelcheck.render.report import describe_bounds
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.options import EngineOptions, Options, build_default_options
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
-from oneleader.modelcheck.search.schedule.checks import explore, plan_models, recall_check
+from oneleader.modelcheck.search.schedule.checks import plan_models, recall_check
 from oneleader.modelcheck.search.schedule.plan import REFUTATION
 from oneleader.modelcheck.search.schedule.runner import Runner
 from oneleader.modelcheck.search.schedule.tasks import Request
 from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.sizing.compare.check_results import UNCHECKED, CheckSummary, SafetyScope, build_size_models
+from oneleader.sizing.compare.check_results import (
+    UNCHECKED,
+    CheckSummary,
+    SafetyScope,
+    build_size_models,
+    explore_in_row,
+    name_violation,
+)
 from oneleader.spec.configuration import format_restrictions
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, Protocol, Row
@@ -90,7 +97,7 @@ def search_briefly(protocol: Protocol, row: Row, sizes: tuple[int, ...], options
     )
     searches = []
     for model in models:
-        searches.append(last := explore(model, options, asks_liveness=False))
+        searches.append(last := explore_in_row(model, row, options, asks_liveness=False))
         raise_if_interrupted(last)
         if last.answer is Answer.VIOLATED:
             return _report_violation(replace(UNCHECKED, engine=last.engine), last)
@@ -118,7 +125,7 @@ def refute(protocol: Protocol, row: Row, options: Options) -> tuple[Trace | None
     entries = [entry for entry in runner.agenda.record.entries if not entry.model.for_proofs]
     found = (*(entry.result for entry in runner.agenda.record.entries), runner.agenda.walks.beyond)
     trace = next((item.trace for item in found if item is not None and item.trace is not None), None)
-    return trace, trace is None and all(entry.is_safe for entry in entries)
+    return trace, trace is None and not protocol.timed and all(entry.is_safe for entry in entries)
 
 
 def try_other_founders(
@@ -136,6 +143,8 @@ def try_other_founders(
 
 def has_stored_check(protocol: Protocol, row: Row, jobs: int) -> bool:
     """Return whether an earlier `check` of the spec has covered the one size of this row."""
+    if protocol.timed:  # A stored search has not been corrected for full links.
+        return False
     checks = (
         check
         for check in protocol.checks
@@ -163,11 +172,11 @@ def _search(protocol: Protocol, row: Row, options: Options, *, must_finish: bool
         budgets.UNREDUCED_COMPARISON_FACTOR if must_finish and not steps_commute(models[0]) else 1
     )
     options = options.with_limits(max_states=max(states // len(models), budgets.MIN_COMPARISON_STATES))
-    # Released reports state the length of the shortest run, and the limit on states already bounds the search for it.
+    # The limit on states already bounds the search for the shortest run.
     options = replace(options, choice=replace(options.choice, shortening_words=0))
     searches = []
     for model in models:
-        searches.append(explore(model, options, reuse=is_reuse_enabled()))
+        searches.append(explore_in_row(model, row, options, reuse=is_reuse_enabled()))
         raise_if_interrupted(searches[-1])
         if searches[-1].answer is Answer.VIOLATED or (must_finish and searches[-1].answer is Answer.UNKNOWN):
             break
@@ -183,4 +192,4 @@ def _count_checked_steps(search: Exploration) -> int:
 
 
 def _report_violation(summary: CheckSummary, search: Exploration) -> CheckSummary:
-    return replace(summary, answer=Answer.VIOLATED, reason=search.reason, safety=None)
+    return replace(summary, answer=Answer.VIOLATED, reason=search.reason, safety=None, violated=name_violation(search))

@@ -13,6 +13,7 @@ from functools import partial
 from oneleader.modelcheck.fault_tolerance.scenarios import SURVIVED, ScenarioResult
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds
+from oneleader.modelcheck.search.verdict import Answer
 from oneleader.sizing.compare.advice import describe_condition, describe_safety, is_refuted_by_trials, recommend
 from oneleader.sizing.compare.as_table import NOTHING, format_runs, wrap
 from oneleader.sizing.compare.columns import Column, list_columns
@@ -246,13 +247,11 @@ def _list_notes(comparison: Comparison) -> Iterator[str]:
     yield from describe_constants(comparison)
     yield from describe_uncalled_inputs(comparison.protocol)
     sizes = comparison.all_sizes
-    if any(size.tolerance.may_need_lost_messages(size.model.network) for size in sizes):
-        yield "A tolerated failure that is not proved may rely on a delayed message, which a network can lose."
     if any(size.quorum is None for size in sizes):
         yield "The quorum and the write latency are shown only if the spec uses one `quorum(...)` for all nodes."
     reasons = {result.reason for size in sizes for result in size.tolerance.unknown}
     reasons |= {size.explored.reason for size in sizes if not size.has_safety_answer}
-    if reasons:
+    if reasons and all(size.explored.answer is not Answer.VIOLATED for size in sizes):
         could_prove = any(not size.has_safety_answer and size.proof == ProofStatus() for size in sizes)
         options = f"{'--prove, ' if could_prove else ''}--time, --memory or other --bounds"
         yield f"Some results are unknown: {'; '.join(sorted(reasons)[:3])}. Try {options}."

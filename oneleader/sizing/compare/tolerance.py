@@ -22,7 +22,7 @@ from oneleader.modelcheck.fault_tolerance.scenarios import (
 from oneleader.modelcheck.liveness.models.needs import Need, describe_needs, merge_needs
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Network, Protocol
+from oneleader.spec.protocol import Protocol
 
 
 @immutable
@@ -73,6 +73,17 @@ class Tolerance:
         """Return what is known about every reachable state."""
         return Tolerance(tuple(map(discount_test, self.crashes)), tuple(map(discount_test, self.partitions)))
 
+    def withdraw(self, reason: str) -> Tolerance:
+        """Return the results with every tolerated failure as unknown."""
+
+        def doubt(result: ScenarioResult) -> ScenarioResult:
+            is_failure = result.scenario.down or len(result.scenario.sides) > 1
+            if result.answer not in SURVIVED or not is_failure or len(result.winners) > 1:
+                return result
+            return ScenarioResult(result.scenario, Answer.UNKNOWN, (), result.states, result.seconds, reason)
+
+        return Tolerance(*(tuple(map(doubt, own)) for own in (self.crashes, self.partitions, self.further)))
+
     def without_inputs(self) -> Tolerance:
         """Return what is tolerated if the application calls no input after the failure."""
         return Tolerance(*(tuple(map(_discount_inputs, own)) for own in (self.crashes, self.partitions, self.further)))
@@ -112,13 +123,6 @@ class Tolerance:
         """Return whether the crash of any one process of type `kind` is known not to be tolerated."""
         answers = {result.answer for result in self.restrict(kind).crashes if len(result.scenario.down) == 1}
         return answers == {Answer.DOES_NOT}
-
-    def may_need_lost_messages(self, network: Network) -> bool:
-        """Return whether a tolerated failure rests on a search in which no message is ever lost for good."""
-        return network.is_growing_set and any(
-            result.answer in SURVIVED and result.scenario.down and not result.is_proved
-            for result in (*self.crashes, *self.further)
-        )
 
     def restrict(self, kind: str) -> Tolerance:
         """Return the scenarios in which only processes of type `kind` crash."""

@@ -20,6 +20,7 @@ from oneleader.modelcheck.fault_tolerance.scenarios import (
 )
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.spec.typechecking.overrides import parse_faults
+from tests.cli.elections import BROKEN
 from tests.compiler import needs_compiler
 from tests.modelcheck.fault_tolerance.reference_support import spec
 
@@ -110,3 +111,13 @@ def test_crashed_node_keeps_its_weight() -> None:
     single = [scenario for scenario in iter_crash_scenarios(protocol, (3,)) if len(scenario.down) == 1]
     with NativeEngine(protocol, protocol.checks[0].rows[0], given=((("node", "weight"), (2, 1, 1)),)) as native:
         assert [native(protocol, (3,), case).answer is Answer.SURVIVES for case in single] == [False, True, True]
+
+
+@pytest.mark.parametrize("loss", ["loss, ", ""])
+def test_election_needs_no_message_that_can_be_lost(loss):
+    protocol = api.parse(BROKEN["lost-message"].replace("network: loss, ", f"network: {loss}"))
+    row = replace(protocol.checks[0].rows[0], sizes=((2,),))
+    scenario = next(iter_crash_scenarios(protocol, (2,)))
+    with NativeEngine(protocol, row) as native:
+        answers = [engine(protocol, (2,), scenario).answer for engine in (native, ReferenceEngine(protocol, row))]
+    assert [answer is Answer.DOES_NOT for answer in answers] == [bool(loss)] * 2

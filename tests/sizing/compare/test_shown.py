@@ -35,7 +35,6 @@ from oneleader.sizing.compare.sizes import sizes_of
 from oneleader.sizing.compare.summary import format_conclusion
 from oneleader.sizing.compare.tolerance import Tolerance
 from oneleader.sizing.trials.estimates import Estimate
-from oneleader.spec.protocol import Network
 from tests.docs.schemas import build_exact_schema
 from tests.golden import assert_golden
 from tests.paths import ROOT
@@ -72,20 +71,20 @@ CASES = {"usual": usual, "bare": bare, "endless": endless}
 
 @pytest.mark.parametrize("case", CASES)
 def test_comparison_json_matches_schema(case: str) -> None:
-    printed = json.loads(json.dumps(comparison_to_json(CASES[case](), 0), allow_nan=False))
+    printed = json.loads(json.dumps(comparison_to_json(CASES[case]()), allow_nan=False))
     assert not [f"{'/'.join(map(str, p.absolute_path))}: {p.message}" for p in VALIDATOR.iter_errors(printed)]
 
 
 @pytest.mark.parametrize("path", [(), ("assumptions",), ("sizes", 0), ("sizes", 0, "crashes", "scenarios", 0)])
 def test_schema_rejects_extra_or_missing_keys(path: tuple[str | int, ...]) -> None:
-    printed = comparison_to_json(usual(), 0)
+    printed = comparison_to_json(usual())
     for without in (False, True):
         spoiled: Any = json.loads(json.dumps(printed))
         part = spoiled
         for key in path:
             part = part[key]
         if without:
-            part.popitem()
+            del part[next(iter(part))]
         else:
             part["more"] = 1
         assert not VALIDATOR.is_valid(spoiled)
@@ -251,14 +250,6 @@ def test_process_type_must_be_up_only_if_each_crash_of_it_is_fatal():
     mixed = replace(tolerance, crashes=(*tolerance.crashes, make_scenario_result(other, Answer.SURVIVES)))
     assert mixed.largest_of(name.kind) == (0, True)
     assert not mixed.needs_every(name.kind)
-
-
-def test_only_a_search_of_a_network_that_keeps_all_messages_may_need_lost_ones():
-    keeping, losing = Network(True, True, True), Network(True, False, False)
-    assert tolerate_clients(2).may_need_lost_messages(keeping)
-    assert not tolerate_clients(2).may_need_lost_messages(losing)
-    assert not tolerate_clients(2, is_proved=True).may_need_lost_messages(keeping)
-    assert not tolerate_clients(1).may_need_lost_messages(keeping)
 
 
 @pytest.mark.parametrize(
