@@ -95,8 +95,10 @@ def test_check_reports_violation(forgetful: str) -> None:
     assert "violated after " in done.stdout
 
 
-def test_unreached_reachable_property_fails_check() -> None:
-    done = run(RAFT, "--within", "3 nodes, term <= 1")
+def test_unreached_reachable_property_fails_check(tmp_path: Path) -> None:
+    text = (ROOT / RAFT).read_text(encoding="utf-8")
+    (spec := tmp_path / "never.elect").write_text(text.replace("and n.term >= 2", "and n.term == 0"), encoding="utf-8")
+    done = run(str(spec), "--within", "3 nodes, term <= 1")
     assert done.returncode == VIOLATED
     assert "a_second_term_is_led is never reached" in done.stdout
 
