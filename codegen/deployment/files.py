@@ -11,6 +11,7 @@ from oneleader.codegen.python.module import Module
 from oneleader.codegen.python.names import attribute_name
 from oneleader.codegen.python.wheel import Wheel
 from oneleader.codegen.templates import create_environment
+from oneleader.spec.analysis.constants import list_size_assumptions
 from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.environment import StateLoss, find_state_losses
 from oneleader.spec.immutable import immutable
@@ -144,7 +145,8 @@ def _format_duration(low: int, high: int) -> str:
 def list_groups(protocol: Protocol, app: str) -> tuple[Group, ...]:
     """Return a group for each process type.
 
-    It has one process if every check has one, and otherwise `DEFAULT_REPLICAS`.
+    It has one process if every check has one, and otherwise `DEFAULT_REPLICAS`. If an assumption excludes some sizes,
+    the numbers come from a check.
     """
     counts = _count_processes(protocol)
     several = len(counts) > 1
@@ -156,6 +158,9 @@ def list_groups(protocol: Protocol, app: str) -> tuple[Group, ...]:
 
 def _count_processes(protocol: Protocol) -> Mapping[str, int]:
     rows = [size for check in protocol.checks for row in check.rows for size in row.sizes]
+    if rows and list_size_assumptions(protocol):
+        closest = min(rows, key=lambda sizes: abs(max(sizes) - DEFAULT_REPLICAS))
+        return {kind.name: number for kind, number in zip(protocol.kinds, closest, strict=True)}
     return {
         kind.name: 1 if rows and all(size[number] == 1 for size in rows) else DEFAULT_REPLICAS
         for number, kind in enumerate(protocol.kinds)

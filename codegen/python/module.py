@@ -119,10 +119,6 @@ def generate_modules(
         raise UnsupportedConstructError(
             f"`given` constants together with `founders` (`{constant.name}`, line {constant.span.line})"
         )
-    for assumption in protocol.assumptions if find_founder_variables(protocol) else ():
-        raise UnsupportedConstructError(
-            f"`assume` together with `founders` (`{assumption.name}`, line {assumption.span.line})"
-        )
     enums = enum_names(protocol)
     messages = TEMPLATES.get_template("messages.py.j2").render(vars(build_messages_module(protocol, enums)))
     modules = [Module("messages.py", messages)]

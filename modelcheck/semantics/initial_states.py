@@ -12,6 +12,7 @@ from types import MappingProxyType
 
 from oneleader.modelcheck.semantics.evaluate import Scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State
+from oneleader.spec.analysis.constants import list_size_assumptions
 from oneleader.spec.analysis.founders import founders_among
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.instance import Caps
@@ -177,6 +178,12 @@ def find_violated_assumption(protocol: Protocol, sizes: tuple[int, ...], given: 
     return _find_violated(make_bare_model(protocol, sizes), given)
 
 
+def is_size_allowed(protocol: Protocol, sizes: tuple[int, ...]) -> bool:
+    """Return whether some numbers of processes satisfy the assumptions that only count processes."""
+    scope = Scope(make_bare_model(protocol, sizes), make_constant_reader(()), None, {})
+    return all(evaluate(item.expression, scope) for item in list_size_assumptions(protocol))
+
+
 def report_unsatisfiable(
     protocol: Protocol, sizes: tuple[int, ...], candidates: Sequence[Beginning], scope: str = ""
 ) -> SpecError:
@@ -187,6 +194,8 @@ def report_unsatisfiable(
     others = " together with the assumptions above it" if len(violated) > 1 else ""
     cluster = describe_cluster(protocol, sizes)
     message = f"no assignment of the `given` constants{scope} satisfies `{blamed.name}`{others} for {cluster}"
+    if blamed in list_size_assumptions(protocol):
+        message = f"the assumption `{blamed.name}` excludes {cluster}"
     hint = f"weaken the assumption, or leave {cluster} out of the sizes that you check or prove"
     return SpecError(protocol.source, (Diagnostic("E0319", message, blamed.span, "cannot be satisfied", hint),))
 

@@ -25,6 +25,7 @@ from oneleader.api.guarantees import describe_peer_restoring, name_standings, pr
 from oneleader.api.results import Counterexample, Progress, Result, ignore
 from oneleader.modelcheck.base.run import RunContext, call_once_after
 from oneleader.modelcheck.liveness.results import TimelyResult
+from oneleader.modelcheck.proof.default_sizes import choose_proof_sizes
 from oneleader.modelcheck.proof.explain import counterexamples
 from oneleader.modelcheck.proof.explain.as_text import describe_proof
 from oneleader.modelcheck.proof.explain.clause_check import ClauseResult
@@ -220,7 +221,7 @@ class ProofResult(Result):
 def prove(
     protocol: Protocol,
     *,
-    sizes: Sequence[int | Literal["any"]] = (3, 4, 5, "any"),
+    sizes: Sequence[int | Literal["any"]] | None = None,
     clauses: str | PathLike[str] | None = None,
     search: bool = True,
     use_stored: bool = True,
@@ -239,7 +240,8 @@ def prove(
 
     Args:
         protocol: The spec, from `load` or `parse`.
-        sizes: The cluster sizes to prove: numbers from 1 to 15, and `"any"` for every size.
+        sizes: The cluster sizes to prove: numbers from 1 to 15, and `"any"` for every size. By default, they are 3, 4,
+            5 and `"any"`, or the sizes that an `assume` allows.
         clauses: The path of a file with `invariant` and `define` declarations to add to the spec.
         search: Whether to search for an invariant. If false, the spec's own clauses must be inductive.
         use_stored: Whether to try the invariants of the previous proof and of the built-in specs before the search.
@@ -305,7 +307,7 @@ def plan_proof(
     require_positive("search_seconds", search_seconds)
     require_positive("recovery_seconds", recovery_seconds)
     options = ProofOptions(
-        sizes=validate_sizes(sizes),
+        sizes=choose_proof_sizes(protocol) if sizes is None else validate_sizes(sizes),
         network=None if network is None else parse_network(network, extended, "<network>"),
         faults=None if faults is None else parse_faults(faults, extended, "<faults>"),
         search=search,

@@ -165,7 +165,8 @@ def _refuse(
     )
     intended = {*list_sizes(protocol.checks), *deployed}
     if run is not None and intended and run.trace.model.sizes not in intended:
-        advice += f"; to exclude sizes that you never use, add `{format_size_assumption(protocol, intended)}`"
+        line = format_size_assumption(protocol, intended, run.trace.model.sizes)
+        advice += f"; to exclude sizes that you never use, add `{line}`"
     return Vetting(table, f"{spec} is violated ({format_violation(reason)}){cause}; {advice}", run)
 
 

@@ -28,12 +28,13 @@ def parse_given(
     return {constant: _parse_table(constant, tables.get(constant, {}), members, kinds) for constant in constants}
 
 
-def check_assumptions(process: Process[Any, Any], everyone: Everyone) -> None:
+def check_assumptions(process: Process[Any, Any], everyone: Everyone, *, has_constants: bool) -> None:
     """Raise `ConfigError` unless a cluster satisfies the spec's assumptions, outside which nothing was verified."""
     for name, text in process.assumptions.items():
         if process.meets_assumption is None or not process.meets_assumption(everyone, name):
+            subject = "given: the members and their constants" if has_constants else "members: the members"
             raise ConfigError(
-                f"given: the members and their constants violate the spec's assumption `{name}` ({text}). "
+                f"{subject} violate the spec's assumption `{name}` ({text}). "
                 "Change the configuration, or weaken the assumption and verify the spec again"
             )
 

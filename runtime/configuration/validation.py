@@ -97,7 +97,7 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     tables, old_given = split_old_constants(config.given, names, kinds)
     given = parse_given(tables, names, kinds)
     settings = Settings(config, me, addresses, listen, sizes, own_timers, (), lease, longest, founders, given)
-    check_assumptions(kinds[me.kind], settings.everyone)
+    check_assumptions(kinds[me.kind], settings.everyone, has_constants=bool(given))
     warnings += warn_about_sole_member(bind_given(kinds[me.kind], given, me), settings.everyone)
     lease_terms = select_lease_terms(config, kinds[me.kind], own_timers, kinds)
     check_proved_size(kinds[me.kind], sizes[me.kind], exclusive=config.exclusive)

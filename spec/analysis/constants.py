@@ -42,9 +42,15 @@ def describe_assumptions(protocol: Protocol) -> list[str]:
     return [f"assume {describe_assumption(assumption)}" for assumption in protocol.assumptions]
 
 
+def list_size_assumptions(protocol: Protocol) -> list[ir.Assumption]:
+    """Return the assumptions that read no constants. Each is simply true or false for given numbers of processes."""
+    return [item for item in protocol.assumptions if not list_constants_read(protocol, item)]
+
+
 def find_cluster_wide_construct(protocol: Protocol) -> tuple[str, ir.Assumption | ir.Definition] | None:
-    """Name the first `assume` declaration, or else a `quorum` that reads constants, for a command that refuses both."""
+    """Name the first `assume` or `quorum` that reads the constants of a cluster, for a command that refuses both."""
     for assumption in protocol.assumptions:
-        return f"`assume {assumption.name}`", assumption
+        if list_constants_read(protocol, assumption):
+            return f"`assume {assumption.name}`", assumption
     quorum = find_constant_quorum(protocol)
     return None if quorum is None else ("a `quorum` that reads `given` constants", quorum)

@@ -72,6 +72,7 @@ def choose_unused_name(protocol: ir.Protocol, stem: str) -> str:
         *(value for enumeration in protocol.types for value in enumeration.values),
         *(kind.name for kind in protocol.kinds),
         *(claim.name for claim in protocol.properties),
+        *(assumption.name for assumption in protocol.assumptions),
         *(definition.name for definition in protocol.definitions),
         *(local.name for local in find_nodes(protocol.leader.condition if protocol.leader else (), ir.Local)),
     }

@@ -35,9 +35,9 @@ LIMITS_SECONDS = {"prove": 1, "bmc": 5, "upgrade": 1}
 """The time limits for specs of unknown difficulty."""
 REFUSALS = (
     ("generate", "`generate`", "`wait` and `choose`", "messages that wait|nondeterministic choices"),
-    ("generate", "`generate`", "Constants or `assume` together with `founders`", "founders"),
+    ("generate", "`generate`", "Constants together with `founders`", "founders"),
     ("bmc tla murphi", "`bmc`", "Constants", "constant"),
-    ("bmc tla murphi lean", "`bmc`", "the exports also refuse `assume`", "`assume "),
+    ("bmc tla murphi lean", "`bmc`", "the exports also refuse an `assume`", "`assume "),
     ("lean", "Lean export", "a `quorum` that reads the constants of other processes", "`quorum` that reads `given`"),
     ("tla murphi lean", "The exports", "`wait` and `choose`", "message that waits|nondeterministic choice"),
     ("tla", "TLA+", "`founders` together with `ordered`", "= founders` cannot"),

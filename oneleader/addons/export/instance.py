@@ -67,7 +67,7 @@ def refuse_founders(protocol: Protocol) -> None:
 
 
 def refuse_assumptions(protocol: Protocol) -> None:
-    """Raise `InexpressibleError` for an `assume` declaration, or for a quorum that reads constants."""
+    """Raise `InexpressibleError` for an `assume` declaration or a quorum that reads constants."""
     if (found := find_cluster_wide_construct(protocol)) is not None:
         construct, declaration = found
         reason = "the exported model does not support conditions on the constants of a whole cluster"

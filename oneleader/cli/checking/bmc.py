@@ -33,6 +33,7 @@ from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError, z3_ve
 from oneleader.modelcheck.search.models import describe_sizes, list_configurations
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
+from oneleader.modelcheck.semantics.initial_states import require_satisfiable
 from oneleader.modelcheck.semantics.properties import FAILURE, QUORUMS_INTERSECT, find_disjoint_quorums
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.analysis.constants import find_cluster_wide_construct
@@ -139,6 +140,8 @@ def _build_settings(
     unbounded = dict.fromkeys(item._replace(bounds=(), channel=None) for item in configurations)
     settings = []
     with exit_on_error():
+        for item in unbounded:
+            require_satisfiable(protocol, item.sizes)
         for setting in (setting for item in unbounded for setting in iter_settings(protocol, item)):
             names = setting.goals
             if only is not None:

@@ -44,13 +44,14 @@ class ProveOptions:
     spec: Spec
     more_specs: MoreSpecs = ()
     sizes: Annotated[
-        str,
+        str | None,
         Option(
             "Prove the spec for these cluster sizes: numbers from 1 to 15, and `any` for every size.",
             ("--nodes", "--sizes"),
             metavar="SIZES",
+            shown="3,4,5,any",
         ),
-    ] = "3,4,5,any"
+    ] = None
     out: Annotated[
         Path | None,
         Option(

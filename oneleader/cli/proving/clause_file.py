@@ -106,7 +106,7 @@ class ClauseFile:
     def _print_command(self, result: ProofResult, file: Path) -> None:
         request = self._request
         words = ["oneleader", "prove", str(request.spec), "--clauses", str(file), "--no-search"]
-        words += [] if request.sizes == ProveOptions.sizes else ["--sizes", request.sizes]
+        words += [] if request.sizes is None else ["--sizes", request.sizes]
         words += [*self._list_network(result), *([] if request.faults is None else ["--faults", request.faults])]
         purpose = "to use them, run" if result.proof.proved else "to continue from them, add yours to the file and run"
         saved = count(result.found_count, "clause")

@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterator
 from concurrent.futures.process import BrokenProcessPool
 from contextlib import contextmanager
 from dataclasses import replace
-from typing import Any
 
 from click.exceptions import Exit
 
@@ -65,7 +64,8 @@ def run(request: ProveOptions) -> None:
 def _run(request: ProveOptions, emit: Emit) -> None:
     protocol = read(request.spec)
     _validate_outputs(request)
-    sizes: list[Any] = [int(word) if word.isdecimal() else word for word in map(str.strip, request.sizes.split(","))]
+    words = None if request.sizes is None else map(str.strip, request.sizes.split(","))
+    sizes = None if words is None else [int(word) if word.isdecimal() else word for word in words]
     with open_run(request, "prove", protocol.source.sha256) as local, _use_cluster(local, request.on) as context:
         with exit_on_error(str(request.clauses or request.spec)):
             plan = plan_proof(

@@ -30,6 +30,7 @@ from oneleader.cli.reporting.build import EXIT_UNKNOWN, build_report
 from oneleader.cli.reporting.inputs import read_author_inputs, read_without_directory
 from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof.default_sizes import choose_proof_sizes
 from oneleader.modelcheck.proof.explain.as_text import describe_announcement
 from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.trusted.answers import UNKNOWN
@@ -125,7 +126,9 @@ def _format_prove_command(request: ReportOptions) -> str:
 
 
 def _choose_proof_options(protocol: Protocol, request: ReportOptions) -> ProofOptions:
-    options = replace(DEFAULT_OPTIONS, recovery_seconds=request.recovery_seconds or math.inf)
+    options = replace(
+        DEFAULT_OPTIONS, sizes=choose_proof_sizes(protocol), recovery_seconds=request.recovery_seconds or math.inf
+    )
     if request.search_seconds is not None:
         options = replace(options, search_seconds=request.search_seconds, search_cpu_seconds=math.inf)
     if request.sizes is not None:

@@ -5,7 +5,6 @@ import tomllib
 import pytest
 
 from oneleader.cli.nodes.deployment import plan_deployment
-from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.module import map_python_names
 from oneleader.codegen.python.package import generate_package
@@ -17,6 +16,7 @@ from oneleader.runtime.config import ConfigError, load_settings
 from oneleader.runtime.configuration.given import bind_given
 from oneleader.runtime.transport.handshake import Handshake, Terms, advance_handshake, opening
 from oneleader.runtime.transport.stats import Reason
+from oneleader.spec.builtin import list_builtin_specs
 from tests.constants_support import WEIGHTS, parse
 
 TEXT = WEIGHTS + 'assume one_heavy "one node is \\heavy": size({n in node if n.is_heavy()}) == 1\n'
@@ -52,6 +52,17 @@ def test_configuration_that_violates_an_assumption_is_refused(process):
         configure(process, "a", 3, 1, 3)
 
 
+@pytest.mark.parametrize(("name", "settings"), [("raft", {}), ("production_members", {"founders": ["a", "b"]})])
+def test_excluded_size_is_refused(name, settings):
+    spec = parse(list_builtin_specs()[name].read_text(encoding="utf-8") + "assume cluster_size: size(node) in {3, 5}\n")
+    config = {"cluster": "c", "node": "a", "state": "state", "exclusive": False, **settings}
+    with load_modules(spec, generate(spec)) as modules:
+        kinds = {"node": modules["node"].PROCESS}
+        assert len(load_settings({**config, "members": ["a:1", "b:1", "c:1"]}, kinds).everyone["node"]) == 3
+        with pytest.raises(ConfigError, match="cluster_size"):
+            load_settings({**config, "members": ["a:1", "b:1", "c:1", "d:1"]}, kinds)
+
+
 def test_nodes_with_different_weights_refuse_each_other(process):
     def make_terms(settings):
         return Terms(settings.cluster, process.protocol, process.spec, settings.me, frozenset(settings.peers))
@@ -84,9 +95,3 @@ def test_validation_accepts_only_the_generated_code(old, new):
     texts["node.py"] = before + new + after
     names = {kind: Names(**python) for kind, python in map_python_names(SPEC).items()}
     assert bool(find_differences(SPEC, texts, names, {2: make_untimed_setting(SPEC, 2)})) == (old != new)
-
-
-def test_assumption_is_refused_if_the_members_change():
-    text = "protocol p\nprocess node:\n    durable members: set of node = founders\nassume three: size(node) == 3\n"
-    with pytest.raises(UnsupportedConstructError, match="three"):
-        generate(parse(text + "action leave: members := members - {self}\nsafety s: members <= node\n"))

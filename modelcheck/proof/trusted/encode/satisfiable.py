@@ -9,7 +9,10 @@ from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Protocol
 
 TRIED_SIZES = (3, 4, 5, 6, 7, 8, 9, 2, 1)
-"""A claim about any number of processes is not vacuous if the assumptions can hold for one of these sizes."""
+"""A claim about any number of processes is not vacuous if the assumptions can hold for one of these sizes.
+
+The sizes of the spec's checks count too.
+"""
 
 
 def require_satisfiable_sizes(protocol: Protocol, sizes: tuple[int | None, ...]) -> None:
@@ -17,6 +20,8 @@ def require_satisfiable_sizes(protocol: Protocol, sizes: tuple[int | None, ...])
     if not protocol.assumptions:
         return
     choices = [tuple(size or number for size in sizes) for number in TRIED_SIZES]
+    declared = (counts for check in protocol.checks for row in check.rows for counts in row.sizes)
+    choices += [tuple(size or count for size, count in zip(sizes, counts, strict=True)) for counts in declared]
     if all(find_given_values(protocol, choice) is None for choice in choices):
         require_satisfiable(protocol, choices[0])
 

@@ -60,6 +60,9 @@ def export_lean(instance: Instance, advice: ProofHints | None = None) -> str:
     refuse_what_no_export_has(protocol)
     refuse_founders(protocol)
     refuse_assumptions(protocol)
+    for assumption in protocol.assumptions:
+        reason = "the Lean export is about any number of processes; export to TLA+ or Murphi instead"
+        raise InexpressibleError(protocol.source, f"`assume {assumption.name}`", reason, assumption.span)
     _refuse_time_and_order(instance)
     _refuse_negative_numbers(protocol)
     output = HandlerOutput(allocate_names(instance, may_fail(protocol)))

@@ -30,7 +30,7 @@ from oneleader.modelcheck.proof.trusted.encode.numbers import (
 )
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.encode.smtlib import quorum_kinds
-from oneleader.spec.analysis.constants import find_cluster_wide_construct
+from oneleader.spec.analysis.constants import find_constant_quorum
 
 Clause = tuple[int, ...]
 Case = tuple[int, logic.Term | None, int]
@@ -62,7 +62,7 @@ class CnfBuilder:
         self.clauses: list[Clause] = [(TRUE_LITERAL,)]
         self.variables = 1
         # Weighted votes need this. Released certificates hold hashes of clauses, so other specs must keep theirs.
-        self._merges_sums = find_cluster_wide_construct(setting.protocol) is not None
+        self._merges_sums = bool(setting.protocol.assumptions) or find_constant_quorum(setting.protocol) is not None
         self.meaning: dict[int, str] = {}
         self._literals: dict[logic.Term, int] = {}
         self._atoms: dict[tuple[object, ...], int] = {}
