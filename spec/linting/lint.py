@@ -113,6 +113,7 @@ def _check_unread_variables(protocol: Protocol) -> Iterator[Diagnostic]:
     by_handlers.update(list_constants_read(protocol, (protocol.assumptions, find_constant_quorum(protocol) or ())))
     anywhere = by_handlers | find_reads(protocol, elsewhere)
     by_leader = find_reads(protocol, protocol.leader or ())
+    by_token = find_reads(protocol, protocol.leader.token if protocol.leader else ())
     for kind in protocol.kinds:
         # A property sees whether a variable survives a restart, so removing `durable` could make it false.
         may_restart = StateLoss.MEMORY in find_state_losses(protocol.faults, kind.name)
@@ -123,8 +124,8 @@ def _check_unread_variables(protocol: Protocol) -> Iterator[Diagnostic]:
             if place not in anywhere:
                 label = "unused variable" if variable.given else "remove it, or mark it `output` for the application"
                 yield Diagnostic("W0604", f"`{variable.name}` is never read", variable.span, label)
-            elif variable.founders:
-                continue  # Such a variable must be durable.
+            elif variable.founders or place in by_token:
+                continue  # Initial members must be durable, and a token must not fall in a restart.
             elif variable.durable and place not in by_handlers and (place in by_leader or not may_restart):
                 label = "needlessly written to disk"
                 hint = "changing a durable variable costs a disk write; remove `durable` if only properties read it"

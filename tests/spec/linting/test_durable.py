@@ -26,3 +26,14 @@ def test_unread_durable_variable_is_reported_only_without_restarts(faults, codes
 def test_initial_members_must_stay_durable():
     text = "protocol p\nprocess node:\n    durable members: set of node = founders\nsafety all_in: self in members\n"
     assert not check(Source("p.elect", text))[1]
+
+
+@pytest.mark.parametrize("faults", ["none", "restart"])
+@pytest.mark.parametrize("token", ["epoch", "current()"])
+def test_variable_of_the_token_must_stay_durable(faults, token):
+    text = (
+        "protocol p\nprocess node:\n    durable epoch: nat = 0\n    durable leads: bool = false\n"
+        "input grant(e: nat) if not leads:\n    epoch := e\n    leads := true\n"
+        f"define current(): epoch\nsafety s: current() >= 0\nleader if leads with token {token}\nfaults: {faults}\n"
+    )
+    assert not check(Source("p.elect", text))[1]
