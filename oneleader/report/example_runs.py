@@ -29,6 +29,8 @@ from oneleader.spec.traversal import find_nodes
 
 MAX_STEPS = 6_000
 """The number of steps that the search for a leader may evaluate."""
+MAX_ELECTION_LENGTH = 400
+"""A lone survivor campaigns for ever, and each of its steps costs more than the last, because its messages pile up."""
 MAX_STEPS_PER_ROUND = 60
 LOCAL_STEPS = (StepKind.TIMEOUT, StepKind.ACTION, StepKind.INPUT)
 MAX_GOAL_STEPS, MAX_GOAL_LENGTH = 12_000, 90
@@ -139,7 +141,7 @@ def _find_leader(model: Model, start: Run) -> Run | None:
             if list_leaders(model, extended.state):
                 return extended
             budget -= len(extended.steps) - len(run.steps)
-            if extended.state.processes not in seen:
+            if extended.state.processes not in seen and len(extended.steps) <= len(start.steps) + MAX_ELECTION_LENGTH:
                 seen.add(extended.state.processes)
                 queue.append(extended)
     return None
