@@ -12,8 +12,10 @@ damaged, or the log is not copied with its database, SQLite silently reverts to 
 from __future__ import annotations
 
 import contextlib
+import gc
 import os
 import sqlite3
+import weakref
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Final
@@ -82,6 +84,7 @@ class FieldWriter:
                 self._copies[offset : offset + len(copy)] = copy
         self._connection.execute("COMMIT")
         self._next_number += 1
+        _forget_blob(self._connection, blob)
 
     def is_intact(self, path: Path) -> bool:
         """Return whether the file still has what was last written. May raise `StorageError`."""
@@ -124,6 +127,17 @@ class FieldWriter:
         _insert_rows(self._connection, rows)
         yield
         self._connection.execute("COMMIT")
+
+
+def _forget_blob(connection: sqlite3.Connection, blob: sqlite3.Blob) -> None:
+    """Remove the weak reference to a closed blob, which CPython would keep until the connection is closed.
+
+    A new connection would give up the file's lock, and only a blob is certain to be overwritten in place.
+    """
+    reference = weakref.ref(blob)
+    for held in gc.get_referents(connection):
+        if isinstance(held, list) and reference in held:
+            held.remove(reference)
 
 
 def build_field_rows(fields: Mapping[str, bytes]) -> list[Row]:

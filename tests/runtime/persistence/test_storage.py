@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import errno
+import gc
 import lzma
 import os
 import shutil
@@ -759,3 +760,15 @@ def test_previous_spec_is_not_recorded_if_the_fields_do_not_fit(
     with pytest.raises(KeyError):
         Storage.open(tmp_path / STATE, AFTER_FIX, previous_spec=TEXT[:12], validate=lambda fields: fields["absent"])
     assert contents(tmp_path) == before
+
+
+def test_writes_leave_no_objects_behind(tmp_path: Path) -> None:
+    def count_after_writes(storage: Storage) -> int:
+        for number in range(100, 400):
+            storage.store({"term": b"%d" % number})
+        gc.collect()
+        return len(gc.get_objects())
+
+    with Storage.open(tmp_path / STATE, IDENTITY) as storage:
+        before = count_after_writes(storage)
+        assert count_after_writes(storage) - before < 100
