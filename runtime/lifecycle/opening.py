@@ -139,7 +139,7 @@ def _add_administration(
         stack.callback(watcher.cancel)
     node.mover = LeaderMover(replica, transport, node.handover, node.list_members, node.announcer.leader)
     if find_layout(replica.process) is not None:
-        node.mover.pause_work = node.pause_work
+        node.mover.pause_work, node.mover.pause_seconds = node.pause_work, settings.config.parse_handover()
     node.reloader = AddressReloader(settings, transport, node.electorate)
     stack.callback(node.reloader.close)
 

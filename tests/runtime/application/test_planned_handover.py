@@ -68,6 +68,7 @@ def test_block_that_outlasts_the_limit_is_cancelled_again():
         async with run_work(cluster, one, lambda _: asyncio.Event().wait()):
             await move_leader(two, "node2")
             await cluster.wait_until(lambda: not len(one.node.blocks))
+        assert two.node.mover.pause_seconds == 0.2
 
     run_with_leader(scenario, settings={"handover": "200 ms"})
 
