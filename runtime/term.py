@@ -72,6 +72,9 @@ class Term:
         self._entered_at = 0.0
         self.kept = False
         self.token = 0
+        self.is_repeated = False
+        """Whether a service starts the block again at every leadership, and so pauses after an immediate return."""
+        self.returned_immediately = False
         self.resigned_immediately = False
         """Whether the block returned at once, and thereby made the node give up leadership."""
         self.ends_first = False
@@ -106,8 +109,8 @@ class Term:
         if isinstance(error, Exception):
             self._node.report_exception(error)
         if not self.is_lost or self._task is None:
-            immediate = kind is None and time.monotonic() - self._entered_at < IMMEDIATE_RETURN_SECONDS
-            self.resigned_immediately = await self._node.left(self) and immediate
+            self.returned_immediately = kind is None and time.monotonic() - self._entered_at < IMMEDIATE_RETURN_SECONDS
+            self.resigned_immediately = await self._node.left(self) and self.returned_immediately
             if self.resigned_immediately and self.warns:  # last, because a filter can turn the warning into an error
                 self._node.warn_immediate_return("term.keep()", "node.resign()", stacklevel=2)
             return False

@@ -26,7 +26,7 @@ from oneleader.runtime.http import metrics_answer
 from oneleader.runtime.leadership.progress import validate_limit
 from oneleader.runtime.node import Node, NodeFailedError
 from oneleader.runtime.process import Process
-from oneleader.runtime.supervision.service import Service, is_async
+from oneleader.runtime.supervision.service import Service, is_async, refuse_coroutine
 from oneleader.runtime.supervision.standby import NodeRunner
 from oneleader.runtime.supervision.work_backoff import WorkBackoff
 from oneleader.runtime.term import Term
@@ -101,6 +101,7 @@ class Leading:
                     self._lost.set()
                     await self._done.wait()
                     raise
+                term.is_repeated = self._ends_first and self._error is None
             self._lost.set()
             if self._error is not None and runner.node is not None:
                 runner.node.report_exception(self._error)
@@ -217,17 +218,18 @@ class Election:
 
         def serve(stopping: threading.Event) -> None:
             while not stopping.is_set():
-                leading = None
+                leading = result = None
                 try:
                     with self._lead(None, ends_first=True) as leading:
                         try:
-                            work(leading)
+                            result = work(leading)
                         except BaseException as error:  # After `SystemExit`, the node must not lead without its work.
                             leading._error = error
                             raise
                 except Exception:
                     if leading is None:  # The node logs a failure of the work itself.
                         raise
+                refuse_coroutine(result)
 
         return Service(serve, self)
 

@@ -12,7 +12,7 @@ from typing import Protocol, TypeVar
 
 from oneleader.locks.reentry import record_hold
 from oneleader.locks.termination import Block, CreateBlock
-from oneleader.runtime.supervision.service import await_work
+from oneleader.runtime.supervision.service import await_work, refuse_coroutine
 
 log = logging.getLogger("oneleader")
 
@@ -68,9 +68,11 @@ class LockLoop:
         stopping: threading.Event,
     ) -> None:
         while not stopping.is_set():
+            result = None
             with contextlib.suppress(self._lost), hold(self._create_block) as lease, self._log_failure():
                 if lease.held():
-                    work(lease)
+                    result = work(lease)
+            refuse_coroutine(result)
             stopping.wait(PAUSE_SECONDS)
 
     async def serve_async(

@@ -25,6 +25,8 @@ class Cause(Enum):
 
     EXCEPTION = auto()
     """The application's work ended with an exception."""
+    RETURN = auto()
+    """The work of a service returned at once."""
     DISPUTE = auto()
     """A member refuses the node (see `cluster.disputes`)."""
     OVERDUE = auto()
@@ -42,6 +44,7 @@ class Withdrawal:
         self._waiting_count = 0
         self._watched_tasks: set[asyncio.Task[Any]] = set()
         self._last_exception: BaseException | None = None
+        self._has_logged_return = False
 
     def attach(self, replica: Replica) -> None:
         """Follow the replica of a node that was reopened, and that has yet to meet its peers."""
@@ -57,7 +60,7 @@ class Withdrawal:
     @property
     def needs_restart(self) -> bool:
         """Whether any cause should fail a liveness probe. An overdue block may still be finishing its work."""
-        return bool(self._reasons.keys() - {Cause.OVERDUE, Cause.NO_CONTROL_FILE})
+        return bool(self._reasons.keys() - {Cause.RETURN, Cause.OVERDUE, Cause.NO_CONTROL_FILE})
 
     def begin(self, cause: Cause, reason: str) -> None:
         """Withdraw, and log the reason if that lasts. A later reason for the same cause replaces the earlier one."""
@@ -68,7 +71,7 @@ class Withdrawal:
             self._apply()
 
     def _warn(self, cause: Cause) -> None:
-        if cause in self._reasons and self._replica.failure is None:
+        if cause in self._reasons.keys() - {Cause.RETURN} and self._replica.failure is None:
             log.warning("%s", self._reasons[cause])
 
     def end(self, cause: Cause) -> None:
@@ -86,6 +89,7 @@ class Withdrawal:
         self._waiting_count += 1
         try:
             self.end(Cause.EXCEPTION)
+            self.end(Cause.RETURN)
             yield
         finally:
             self._waiting_count -= 1
@@ -116,3 +120,13 @@ class Withdrawal:
             log.error("%s: the leader's work ended with an exception", self._me, exc_info=error)
         if not self._waiting_count and not self._blocks:
             self.begin(Cause.EXCEPTION, f"its work ended with {error!r} and has not asked to lead again")
+
+    def report_return(self) -> None:
+        """Withdraw as after an exception, because the work returned at once. Only the first time is logged."""
+        if not self._has_logged_return:
+            self._has_logged_return = True
+            log.warning(
+                "%s hands over, because its work returned at once; to stay the leader, keep it running", self._me
+            )
+        if not self._waiting_count and not self._blocks:
+            self.begin(Cause.RETURN, "its work returned at once")

@@ -7,16 +7,19 @@ import contextlib
 import inspect
 import logging
 import queue
-import signal
 import threading
-from collections.abc import Awaitable, Callable, Coroutine, Iterator
+import time
+from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any, Self
 
+from oneleader.runtime.base.watchdog import enforce_exit_deadline
+from oneleader.runtime.supervision.signals import catch_stop_signals
 from oneleader.runtime.term import OVERDUE_SECONDS
 
 log = logging.getLogger("oneleader")
 
-STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT)
+BEAT_SECONDS = 0.25
+"""How often the event loop shows that it still runs. It then also notices a signal that went to another thread."""
 STOPPED = "this process will not lead again"
 STILL_RUNNING = "the leader's work is still running %g s after it was asked to stop"
 
@@ -26,6 +29,16 @@ def is_async(work: Callable[..., object]) -> bool:
     if not callable(work):
         raise TypeError(f"expected a function, got {work!r}; pass the function without calling it")
     return inspect.iscoroutinefunction(work) or inspect.iscoroutinefunction(type(work).__call__)
+
+
+def refuse_coroutine(result: object) -> None:
+    """Raise `TypeError` if a plain function has returned a coroutine, which nothing would ever run."""
+    if inspect.iscoroutine(result):
+        result.close()
+        raise TypeError(
+            "the work returned a coroutine; pass an `async def` function, or a `functools.partial` of one, to "
+            "`AsyncElection.lead` or `Lock.lead`"
+        )
 
 
 async def await_work(work: Callable[[int], Awaitable[object]], token: int) -> None:
@@ -58,6 +71,7 @@ class AsyncService:
         self._serve, self._election = serve, election or contextlib.nullcontext()
         self._task: asyncio.Task[None] | None = None
         self._stopping = asyncio.Event()
+        self._beat_at = 0.0
 
     async def __aenter__(self) -> Self:
         if self._task is not None:
@@ -88,19 +102,42 @@ class AsyncService:
             self._task.result()
 
     def run(self, *, handle_signals: bool = False) -> None:
-        """Lead in a new event loop until a permanent error. With `handle_signals`, return after SIGTERM or SIGINT."""
-        asyncio.run(self._run(handle_signals))
+        """Lead in a new event loop until a permanent error. With `handle_signals`, return after SIGTERM or SIGINT.
 
-    async def _run(self, handle_signals: bool) -> None:
-        ended = asyncio.Event()
-        for number in STOP_SIGNALS if handle_signals else ():
-            asyncio.get_running_loop().add_signal_handler(number, ended.set)
-        async with self:
-            assert self._task is not None
-            self._task.add_done_callback(lambda _: ended.set())
-            await ended.wait()
-            if self._task.done():
-                await self.wait()
+        If work then blocks the loop, or keeps it from closing, the process exits after `OVERDUE_SECONDS`.
+        """
+        runner, ended = asyncio.Runner(), asyncio.Event()
+        loop = runner.get_loop()
+
+        def stop() -> None:
+            if not loop.is_closed():
+                loop.call_soon_threadsafe(ended.set)
+
+        def is_healthy() -> bool:
+            return not is_signalled() or time.monotonic() - self._beat_at < 2 * BEAT_SECONDS
+
+        with contextlib.ExitStack() as stack:
+            if handle_signals:
+                is_signalled = stack.enter_context(catch_stop_signals(stop))
+                stack.enter_context(enforce_exit_deadline(OVERDUE_SECONDS, is_healthy))
+            stack.enter_context(runner).run(self._run(ended))
+
+    async def _run(self, ended: asyncio.Event) -> None:
+        beating = asyncio.create_task(self._beat())
+        try:
+            async with self:
+                assert self._task is not None
+                self._task.add_done_callback(lambda _: ended.set())
+                await ended.wait()
+                if self._task.done():
+                    await self.wait()
+        finally:
+            beating.cancel()
+
+    async def _beat(self) -> None:
+        while True:
+            self._beat_at = time.monotonic()
+            await asyncio.sleep(BEAT_SECONDS)
 
     def _report_end(self, task: asyncio.Task[None]) -> None:
         if not task.cancelled() and (error := task.exception()) is not None and not self._stopping.is_set():
@@ -151,19 +188,10 @@ class Service:
 
     def run(self, *, handle_signals: bool = False) -> None:
         """Lead until a permanent error. With `handle_signals`, return after SIGTERM or SIGINT."""
-        with self._catch_signals() if handle_signals else contextlib.nullcontext(), self:
+        with catch_stop_signals(lambda: self._ends.put(None)) if handle_signals else contextlib.nullcontext(), self:
             self._ends.get()
         if self._error is not None:
             raise self._error
-
-    @contextlib.contextmanager
-    def _catch_signals(self) -> Iterator[None]:
-        previous = {number: signal.signal(number, lambda *_: self._ends.put(None)) for number in STOP_SIGNALS}
-        try:
-            yield
-        finally:
-            for number, handler in previous.items():
-                signal.signal(number, signal.SIG_DFL if handler is None else handler)
 
     def _work(self) -> None:
         try:

@@ -1,4 +1,4 @@
-"""Back off when the leader's work fails repeatedly.
+"""Back off when the leader's work fails repeatedly, or the work of a service keeps returning at once.
 
 A node whose work fails hands over, and stays out of leadership until its application waits for the next term. If the
 work fails on every node and each asks again at once, the cluster holds dozens of elections per second.

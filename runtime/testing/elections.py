@@ -214,5 +214,6 @@ class AttachedRunner(NodeRunner):
         node.attachment, node.blocks.waits_on_close = attachment, True
         node.machine.start()
         node.withdrawal.end(Cause.EXCEPTION)
+        node.withdrawal.end(Cause.RETURN)
         node.feeds.append(self.snapshots)
         self.snapshots.publish(node.feeds[0].latest)

@@ -10,6 +10,7 @@ import pytest
 
 from oneleader import Lease, Lock
 from oneleader.locks import leading, termination
+from oneleader.runtime.base import watchdog
 from tests.locks.stores_support import start_python
 from tests.support.waiting import eventually, eventually_async
 
@@ -142,3 +143,46 @@ def test_task_cannot_wait_for_its_own_lock(file_url: str, caplog: pytest.LogCapt
             await eventually_async(lambda: "not reentrant" in caplog.text)
 
     asyncio.run(scenario())
+
+
+HUNG_PROGRAM = """
+import asyncio, sys, time, oneleader
+from oneleader.runtime.supervision import service
+
+service.OVERDUE_SECONDS = float(sys.argv[3])
+
+def in_thread(lease=None):
+    print("started", flush=True)
+    while True:
+        time.sleep(0.05)
+
+async def in_executor(token):
+    await asyncio.to_thread(in_thread)
+
+async def in_loop(token):
+    in_thread()
+
+oneleader.Lock(sys.argv[1], "reports", ttl="1h").lead(globals()[sys.argv[2]]).run(handle_signals=True)
+"""
+
+
+@pytest.mark.parametrize("work", ["in_executor", "in_loop"])
+def test_stop_of_hung_async_work_has_a_time_limit(file_url: str, work: str) -> None:
+    with start_python("-c", HUNG_PROGRAM, file_url, work, "0.2") as process:
+        assert process.stdout.readline() == "started\n"
+        process.send_signal(signal.SIGTERM)
+        assert process.wait() == watchdog.EXIT_STATUS
+
+
+@pytest.mark.parametrize("work", ["in_thread", "in_executor", "in_loop"])
+def test_second_signal_ends_the_process(file_url: str, work: str) -> None:
+    with start_python("-c", HUNG_PROGRAM, file_url, work, "3600") as process:
+        assert process.stdout.readline() == "started\n"
+        # The system merges signals that are pending at once.
+        eventually(lambda: process.send_signal(signal.SIGTERM) or process.poll() is not None)
+        assert process.returncode == 128 + signal.SIGTERM
+
+
+def test_function_that_returns_a_coroutine_stops_the_service(file_url: str) -> None:
+    with pytest.raises(TypeError, match="partial"):
+        Lock(file_url, "reports").lead(lambda _: asyncio.sleep(0)).run()

@@ -2,12 +2,14 @@
 
 import asyncio
 import contextlib
+import math
 import threading
 from functools import partial
 
 import pytest
 
 from oneleader import AsyncElection, Election
+from oneleader.runtime.supervision import work_backoff
 from oneleader.testing import AsyncCluster, Cluster
 
 pytestmark = pytest.mark.slow
@@ -187,3 +189,35 @@ def test_node_stays_out_of_leadership_once_its_thread_has_exited():
                 service.wait()
             cluster.advance(5)
             assert election.token() is None
+
+
+def test_function_that_returns_a_coroutine_stops_the_service():
+    with Cluster(1) as cluster, Election(cluster.config("node1")).lead(lambda _: asyncio.sleep(0)) as service:
+        cluster.wait_until(lambda: service._error is not None)
+        with pytest.raises(TypeError, match="partial"):
+            service.wait()
+
+
+@pytest.fixture
+def pauses(monkeypatch):
+    """Record the number of earlier pauses at each pause, and let every return count as immediate."""
+    attempts = []
+    monkeypatch.setattr("oneleader.runtime.term.IMMEDIATE_RETURN_SECONDS", math.inf)
+    monkeypatch.setattr(work_backoff, "delay", lambda attempt, *_: attempts.append(attempt) or 0.01)
+    return attempts
+
+
+def test_task_that_returns_at_once_pauses_ever_longer_and_is_logged_once(pauses, caplog):
+    async def work(election, token):
+        pass
+
+    run_services(work, lambda cluster, _: cluster.wait_until(lambda: len(pauses) >= 3), size=1)
+    assert pauses[:3] == [0, 1, 2]
+    assert caplog.text.count("returned at once") == 1
+
+
+def test_thread_that_returns_at_once_pauses_ever_longer_and_is_logged_once(pauses, caplog):
+    with Cluster(1) as cluster, Election(cluster.config("node1")).lead(lambda _: None):
+        cluster.wait_until(lambda: len(pauses) >= 3)
+    assert pauses[:3] == [0, 1, 2]
+    assert caplog.text.count("returned at once") == 1
