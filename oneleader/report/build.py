@@ -56,6 +56,7 @@ from oneleader.report.overview import build_overview, list_columns
 from oneleader.report.proofs import build_proof_sections
 from oneleader.report.properties import list_property_results
 from oneleader.report.scenario import build_scenario_section
+from oneleader.report.scope import Scope
 from oneleader.report.table import require_coverage, tabulate_evidence
 from oneleader.report.tolerance import build_tolerance_section
 
@@ -76,7 +77,7 @@ def report_of(
     author: AuthorInputs = NO_INPUTS,
     run: RunContext = DEFAULT_RUN,
     *,
-    counts_crashes: bool = True,
+    scope: Scope = Scope(),
 ) -> tuple[Report, Table]:
     """Build the report, and return it with the table from which its verdict comes.
 
@@ -98,8 +99,8 @@ def report_of(
     scenario = tolerance = None
     if holds:
         scenario = build_scenario_section(evidence.subject, choose_purpose(protocol, changes))
-        is_brief = FIRST_CHECK in wanted
-        crashes = evaluate_crashes(evidence, extras.comparison, run, is_brief=is_brief) if counts_crashes else {}
+        row, is_brief = scope.choose_crash_row(evidence.subject), FIRST_CHECK in wanted
+        crashes = {} if row is None else evaluate_crashes(evidence, row, extras.comparison, run, is_brief=is_brief)
         tolerance = build_tolerance_section(evidence, crashes)
     premises = [premise for verdict in evidence.verdicts for premise in verdict.unmet_premises]
     edit = build_edit_section(evidence, changes, properties, version, premises)

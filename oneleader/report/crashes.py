@@ -14,13 +14,14 @@ from oneleader.report.subject import MAX_COMPARED_NODES, Cluster
 from oneleader.sizing.compare.result import Comparison
 from oneleader.sizing.compare.tolerance import Tolerance, count_crashes
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.protocol import Row
 
 BRIEFLY_COUNTED_NODES = 3
 """The largest cluster whose crashes are counted if the user has limited the time."""
 
 
 def evaluate_crashes(
-    evidence: Evidence, comparison: Comparison | None, run: RunContext, *, is_brief: bool = False
+    evidence: Evidence, row: Row, comparison: Comparison | None, run: RunContext, *, is_brief: bool = False
 ) -> dict[Cluster, Tolerance]:
     """Return the tolerance of each cluster whose constants are known, from the `comparison` if that has it.
 
@@ -40,16 +41,18 @@ def evaluate_crashes(
             run.report(f"size {max(cluster.counts)}: counting the crashes that are tolerated")
             is_too_large = is_too_large or any(smaller.tested_states for smaller in results.values())
             with suppress(SpecError):  # The bounds of the first check may not suit this size.
-                results[cluster], is_too_large = _evaluate_cluster(evidence, cluster, run, is_too_large=is_too_large)
+                results[cluster], is_too_large = _evaluate_cluster(
+                    evidence, row, cluster, run, is_too_large=is_too_large
+                )
     return results
 
 
 def _evaluate_cluster(
-    evidence: Evidence, cluster: Cluster, run: RunContext, *, is_too_large: bool
+    evidence: Evidence, row: Row, cluster: Cluster, run: RunContext, *, is_too_large: bool
 ) -> tuple[Tolerance, bool]:
     """Return the tolerance of a cluster, and whether its state graph is too large to search."""
     protocol, sizes = evidence.protocol, cluster.counts
-    settings = EngineSettings(protocol, evidence.subject.row, cluster.given)
+    settings = EngineSettings(protocol, row, cluster.given)
     proofs = [replace(proof, size=proof.size or max(sizes[0], 2)) for proof in evidence.recovery]
     with open_engines(settings, sizes, proofs, run, is_too_large=is_too_large) as engines:
         return recall_or_compute(

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from oneleader.report.evidence import Evidence
 from oneleader.report.subject import Subject
-from oneleader.spec.protocol import Check, Protocol
+from oneleader.spec.protocol import Check, Protocol, Row
 
 
 class Scope:
@@ -24,8 +24,9 @@ class Scope:
     def runs_later_checks(self, default: bool, *, is_proved: bool, has_counterexample: bool) -> bool:
         return default
 
-    def counts_crashes(self) -> bool:
-        return True
+    def choose_crash_row(self, subject: Subject) -> Row | None:
+        """Return the bounds within which to count the crashes that are tolerated, or None not to count them."""
+        return subject.row
 
     def list_checks(self, protocol: Protocol) -> tuple[Check, ...]:
         return protocol.checks

@@ -9,12 +9,13 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer
-from oneleader.modelcheck.liveness.models.needs import Need
+from oneleader.modelcheck.liveness.models.needs import OLD_MESSAGES, Need
 from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, RecoveryProof
 from oneleader.report.crashes import evaluate_crashes
 from oneleader.report.earlier.weaker_results import choose_weaker, restrict_tolerance
 from oneleader.report.evidence import Evidence
 from oneleader.report.model import ToleranceRow, ToleranceSection, state
+from oneleader.report.phrases import describe_conditions
 from oneleader.report.tolerance import build_tolerance_section
 from oneleader.report.wording import load_wording
 from oneleader.sizing.compare.tolerance import Tolerance, count_crashes
@@ -92,7 +93,7 @@ def test_spec_without_quorums_has_no_figures() -> None:
 
 def test_crashes_name_their_evidence_and_may_only_be_understated() -> None:
     evidence = Evidence(RAFT, recovery=(RecoveryProof(CAN_ELECT, None, ()),))
-    results = evaluate_crashes(evidence, None, DEFAULT_RUN)
+    results = evaluate_crashes(evidence, evidence.subject.row, None, DEFAULT_RUN)
     proved = build_tolerance_section(evidence, results)
     assert proved.rows[0].cells == ("1", "1", "2")
     assert {cell.kind for cell in proved.rows[1].cells} == {"evidence.proved"}
@@ -161,3 +162,14 @@ def test_stored_caveat_about_delayed_messages_is_accepted() -> None:
     stored = ToleranceSection(columns=(), rows=(), remarks=(first, state("tolerance.delayed_messages"), last))
     assert restrict_tolerance(stored, computed, RAFT) == stored
     assert restrict_tolerance(computed, computed, RAFT) == computed
+
+
+def test_stored_condition_on_old_messages_may_be_added_but_no_other_removed():
+    def build_section(*needs, others=()):
+        remarks = [state("tolerance.needs", conditions=describe_conditions(needs))] if needs else []
+        return ToleranceSection(columns=(), rows=(), remarks=(*remarks, *others))
+
+    old, resume = Need(frozenset({OLD_MESSAGES})), Need(frozenset({"resume"}))
+    stored = build_section(old, resume, others=[state("tolerance.delayed_messages")])
+    assert restrict_tolerance(stored, build_section(resume), RAFT) == stored
+    assert restrict_tolerance(build_section(old), build_section(resume), RAFT) == build_section(resume)

@@ -5,7 +5,7 @@ That is the same as a network without loss. The two have the same states, becaus
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from oneleader.modelcheck.liveness.models.needs import OLD_MESSAGES, UNTIMELY_TIMEOUTS, Need, merge_needs
@@ -13,11 +13,13 @@ from oneleader.modelcheck.liveness.results import LivenessResult, RecoversResult
 from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.report.earlier.wordings import list_statements
 from oneleader.report.evidence import Evidence
-from oneleader.report.model import Report, Statement, get_kind
+from oneleader.report.model import Report, Statement, Text, state
+from oneleader.report.phrases import describe_conditions, join_statements
 from oneleader.spec.environment import LOSSES
-from oneleader.spec.protocol import Check, Protocol
+from oneleader.spec.protocol import Check, Protocol, Row
 
 AIDS = {"condition.old_messages": OLD_MESSAGES, "condition.untimely_timeouts": UNTIMELY_TIMEOUTS}
+DELAYED_MESSAGES = "tolerance.delayed_messages"
 SEARCHED, TESTED = "not_claimed.unaided", "not_claimed.real_timers"
 
 
@@ -25,9 +27,28 @@ def needs_old_messages(stored: Report, name: str) -> bool:
     return any(need.has_old_messages for kind in (SEARCHED, TESTED) for need in _read_needs(stored, kind, name))
 
 
-def remove_loss(check: Check) -> Check:
-    rows = (replace(row, kept=row.kept | {"loss"}, without=row.without.union(LOSSES)) for row in check.rows)
-    return replace(check, rows=tuple(rows))
+def mentions_old_messages(part: object) -> bool:
+    return any(item.kind in ("condition.old_messages", DELAYED_MESSAGES) for item in list_statements(part))
+
+
+def remove_loss(row: Row) -> Row:
+    return replace(row, kept=row.kept | {"loss"}, without=row.without | LOSSES)
+
+
+def remove_conditions(remarks: Sequence[Text]) -> Iterator[Text]:
+    """Yield the remarks on fault tolerance as they are without loss, where no condition is about old messages."""
+    for remark in remarks:
+        if not isinstance(remark, Statement) or not mentions_old_messages(remark):
+            yield remark
+        elif remark.kind in ("tolerance.needs", "tolerance.needs_of_kind"):
+            conditions = [part for part in list_statements(remark) if "aids" in part.values]
+            others = [condition for condition in conditions if not mentions_old_messages(condition)]
+            if remark != state(remark.kind, conditions=describe_conditions(map(_read_need, conditions))):
+                yield remark  # It says more than its conditions.
+            elif others:
+                yield state(remark.kind, conditions=join_statements("and", others))
+        elif remark != state(DELAYED_MESSAGES):
+            yield remark
 
 
 def restore_loss(evidence: Evidence, stored: Report) -> Evidence:
@@ -67,9 +88,13 @@ def _restore_model(search: Exploration, check: Check, protocol: Protocol) -> Exp
 
 def _read_needs(stored: Report, kind: str, name: str) -> Iterator[Need]:
     gaps = (gap for gap in stored.not_claimed if isinstance(gap, Statement) and gap.kind == kind)
-    for condition in list_statements(tuple(gap for gap in gaps if gap.values.get("name") == name)):
-        if isinstance(aids := condition.values.get("aids"), tuple):
-            lists = (aid.values.get("names") for aid in aids if isinstance(aid, Statement))
-            inputs = {str(quoted).strip("`") for names in lists if isinstance(names, tuple) for quoted in names}
-            others = {AIDS[get_kind(aid)] for aid in aids if get_kind(aid) in AIDS}
-            yield Need(frozenset(inputs | others), is_certain=condition.kind == "condition.only_if")
+    parts = list_statements(tuple(gap for gap in gaps if gap.values.get("name") == name))
+    return (_read_need(part) for part in parts if "aids" in part.values)
+
+
+def _read_need(condition: Statement) -> Need:
+    aids = list_statements(condition.values["aids"])
+    lists = (aid.values.get("names") for aid in aids)
+    inputs = {str(quoted).strip("`") for names in lists if isinstance(names, tuple) for quoted in names}
+    others = {AIDS[aid.kind] for aid in aids if aid.kind in AIDS}
+    return Need(frozenset(inputs | others), is_certain=condition.kind == "condition.only_if")

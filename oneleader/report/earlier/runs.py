@@ -6,6 +6,7 @@ import re
 
 from msgspec.structs import replace
 
+from oneleader.report.earlier.lost_messages import mentions_old_messages
 from oneleader.report.earlier.wordings import list_statements, map_statements
 from oneleader.report.model import Report, Statement, get_kind
 from oneleader.report.phrases import describe_count
@@ -42,7 +43,7 @@ def _adopt_run_lengths(computed: Report, stored: Report) -> Report:
 def _adopt_outages(computed: Report, stored: Report) -> Report:
     """Return the computed report with the stored figures of each outage, if other random runs could have given them."""
     # A report that needs old messages is verified on a network without loss.
-    has_other_network = any(gap.kind == "condition.old_messages" for gap in list_statements(stored.not_claimed))
+    has_other_network = mentions_old_messages(stored.not_claimed)
     stated = {
         str(statement.values.get("name")): statement
         for statement in list_statements(stored.claims)

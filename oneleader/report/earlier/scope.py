@@ -16,7 +16,7 @@ from oneleader.report.earlier.formats import (
     FIRST_FORMAT_WITH_SUBJECT,
     FIRST_FORMAT_WITH_TABLE,
 )
-from oneleader.report.earlier.lost_messages import needs_old_messages, remove_loss, restore_loss
+from oneleader.report.earlier.lost_messages import mentions_old_messages, needs_old_messages, remove_loss, restore_loss
 from oneleader.report.earlier.omissions import find_stated_omissions
 from oneleader.report.earlier.weaker_results import restrict_evidence
 from oneleader.report.evidence import Evidence
@@ -24,7 +24,7 @@ from oneleader.report.model import NO_INPUTS, AuthorInputs, ClaimStatus, Report,
 from oneleader.report.scope import Scope
 from oneleader.report.subject import Subject
 from oneleader.report.wording import Wording
-from oneleader.spec.protocol import Check, Protocol
+from oneleader.spec.protocol import Check, Protocol, Row
 
 TIMELY_FINDING = "not_claimed.real_timers"
 
@@ -54,14 +54,19 @@ class StatedScope(Scope):
         asked = self.stored.asked
         return CHECKS in asked or not (FIRST_CHECK in asked or is_proved or has_counterexample)
 
-    def counts_crashes(self) -> bool:
-        return self.stored.format >= FIRST_FORMAT_WITH_SUBJECT
+    def choose_crash_row(self, subject: Subject) -> Row | None:
+        if self.stored.format < FIRST_FORMAT_WITH_SUBJECT:
+            return None
+        is_conditional = not self.is_strict() and mentions_old_messages(self.stored.tolerance)
+        return remove_loss(subject.row) if is_conditional and subject.protocol.network.is_growing_set else subject.row
 
     def list_checks(self, protocol: Protocol) -> tuple[Check, ...]:
         if is_this_build(self.stored.made_by):
             return protocol.checks
         checks = (apply_stated_bounds(check, self.stored, protocol) for check in protocol.checks)
-        return tuple(map(remove_loss, checks) if self.keeps_messages else checks)
+        if self.keeps_messages:
+            return tuple(replace(check, rows=tuple(map(remove_loss, check.rows))) for check in checks)
+        return tuple(checks)
 
     def list_omissions(self, protocol: Protocol) -> Mapping[str, str]:
         return find_stated_omissions(self.stored, protocol)

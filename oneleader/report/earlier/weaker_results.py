@@ -15,6 +15,7 @@ from oneleader.build_id import is_this_build
 from oneleader.modelcheck.liveness.models.bounded_response_model import EXTRA_LINK_CAPACITY
 from oneleader.modelcheck.liveness.results import LivenessResult
 from oneleader.modelcheck.search.verdict import Answer, Exploration, PropertyResult, Result, Verdict
+from oneleader.report.earlier.lost_messages import remove_conditions
 from oneleader.report.evidence import Evidence
 from oneleader.report.model import (
     CheckSection,
@@ -24,7 +25,6 @@ from oneleader.report.model import (
     Text,
     ToleranceSection,
     get_kind,
-    state,
 )
 from oneleader.report.properties import LIVENESS_KIND_NAMES
 from oneleader.spec.configuration import format_restrictions
@@ -149,10 +149,12 @@ def restrict_tolerance(stored: ToleranceSection, computed: ToleranceSection, pro
         else new
         for old, new in zip(stored.rows, computed.rows, strict=True)
     )
-    remarks = [next((old for old in stored.remarks if _is_less_certain(old, new)), new) for new in computed.remarks]
-    if (caveat := state("tolerance.delayed_messages")) in stored.remarks:  # Searches up to 0.9.0 lost no message.
-        remarks.insert(stored.remarks.index(caveat), caveat)
-    return msgspec.structs.replace(computed, rows=tuple(rows), remarks=tuple(remarks))
+    unconditional = tuple(remove_conditions(stored.remarks))
+    stated = (*stored.remarks, *unconditional)
+    remarks = tuple(next((old for old in stated if _is_less_certain(old, new)), new) for new in computed.remarks)
+    return msgspec.structs.replace(
+        computed, rows=tuple(rows), remarks=stored.remarks if remarks == unconditional else remarks
+    )
 
 
 def _is_less_certain(stored: Text, computed: Text) -> bool:
