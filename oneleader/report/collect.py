@@ -27,7 +27,13 @@ from oneleader.report.checker import ProverViolation as ProverViolation
 from oneleader.report.clauses import ClauseJustification, justify_clauses
 from oneleader.report.evidence import Evidence, RefutedProperty, remove_leader_witness
 from oneleader.report.model import StepDuration, TraceSection
-from oneleader.report.optional_sections import Extras, iter_violations, list_durations, list_simulation_failures
+from oneleader.report.optional_sections import (
+    Extras,
+    iter_violations,
+    list_durations,
+    list_simulation_failures,
+    list_violated_cells,
+)
 from oneleader.report.proofs import list_proved_properties
 from oneleader.report.scope import Scope
 from oneleader.spec.immutable import immutable
@@ -129,6 +135,7 @@ def collect_inputs(
         left_open=() if certified is None else certified.claimed.manifest.left_open,
         further=(*_list_refuted(violation), *iter_violations(sections), *_list_timely_failures(timely)),
         timely=timely,
+        compared=list_violated_cells(sections) if scope.is_strict() else (),
         failed=list_simulation_failures(sections),
         recovery=recovery,
         guarantees=tuple(entry.name for entry in guarantees),

@@ -29,6 +29,8 @@ def evaluate_crashes(
         KeyboardInterrupt: A search was interrupted.
     """
     subject, largest = evidence.subject, BRIEFLY_COUNTED_NODES if is_brief else MAX_COMPARED_NODES
+    if comparison is not None and row != subject.row:  # Its clusters have to be counted again.
+        comparison, largest = None, MAX_COMPARED_NODES
     compared = {
         Cluster(size.sizes, size.model.given): size.tolerance for size in (comparison.of_sizes if comparison else ())
     }

@@ -8,6 +8,7 @@ from dataclasses import replace
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof, split_goal
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
+from oneleader.modelcheck.search.table import Cell
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
@@ -90,6 +91,7 @@ class Evidence:
         left_open: Descriptions of what the certificate does not prove.
         further: Violations that were found outside the checks.
         failed: Failures of the generated node in simulated runs that are not runs of the spec.
+        compared: The cells that the comparison of sizes has found violated.
         guarantees: The guarantees of the runtime that the certificate proves.
         has_rewritten_counters: Whether the certificate's invariant is about a form of the spec without vote counters.
         uses_membership_theorem: Whether the certificate relies on the model of membership change.
@@ -106,6 +108,7 @@ class Evidence:
     left_open: tuple[str, ...] = ()
     further: tuple[RefutedProperty, ...] = ()
     failed: tuple[str, ...] = ()
+    compared: tuple[Cell, ...] = ()
     recovery: tuple[RecoveryProof, ...] = ()
     guarantees: tuple[Guarantee, ...] = ()
     has_rewritten_counters: bool = False

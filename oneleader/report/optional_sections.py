@@ -6,6 +6,7 @@ import importlib.util
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING
 
+from oneleader.modelcheck.search.table import Cell
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.trace_validation.monitor import PropertyViolatedError, list_unchecked_properties
 from oneleader.report.evidence import RefutedProperty
@@ -57,6 +58,15 @@ def iter_violations(extras: Extras) -> Iterator[RefutedProperty]:
         problem = failure.run.problem
         name = problem.item.name if isinstance(problem, PropertyViolatedError) else ""
         yield RefutedProperty(name, failure.trace.model, f"{problem}, in a simulated run", failure.trace)
+
+
+def list_violated_cells(extras: Extras) -> tuple[Cell, ...]:
+    """Return the cells for which `compare` itself would fail."""
+    if extras.comparison is None:
+        return ()
+    from oneleader.sizing.compare.verdict import tabulate_comparison
+
+    return tuple(tabulate_comparison(extras.comparison).violations)
 
 
 def list_simulation_failures(extras: Extras) -> tuple[str, ...]:

@@ -56,5 +56,6 @@ def _list_proved_cells(evidence: Evidence) -> Iterator[Cell]:
 def _list_violated_cells(evidence: Evidence) -> Iterator[Cell]:
     for refuted in evidence.further:
         yield Cell(refuted.property or FAILURE, refuted.model.sizes, Mark.VIOLATED, reason=refuted.reason)
+    yield from evidence.compared
     for problem in evidence.failed:
         yield Cell(NODE_FOLLOWS_SPEC, expand_size(evidence.protocol, None), Mark.VIOLATED, reason=problem)

@@ -28,6 +28,7 @@ from oneleader.report.changes import build_changes_section, find_built_in_baseli
 from oneleader.report.earlier import formulas, runs
 from oneleader.report.earlier.conversion import convert_content, convert_words
 from oneleader.report.earlier.formats import FIRST_FORMAT_WITH_EDIT, FIRST_FORMAT_WITH_WORDING
+from oneleader.report.earlier.lost_messages import count_crashes_without_loss, mentions_old_messages
 from oneleader.report.earlier.weaker_results import choose_weaker, restrict_tolerance
 from oneleader.report.earlier.wordings import load_wording_for, restrict_to_wording
 from oneleader.report.evidence import Evidence
@@ -257,6 +258,7 @@ def _compare_across_builds(received: ReceivedReport, computed: Report, protocol:
     stored, wording = received.report, received.wording
     # Unknown builds share the current wording too, so it does not show that a release wrote the report.
     is_released = _is_released(received) and (stored.made_by in RELEASED_ASSETS or wording != load_wording())
+    computed = count_crashes_without_loss(computed) if mentions_old_messages(stored.tolerance) else computed
     computed, adopted = runs.adopt_runs(computed, stored)
     wrong, unconfirmed = [*_list_unexplained_sections(stored, computed)], []
     if _is_wording_known(received):

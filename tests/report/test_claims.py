@@ -17,6 +17,7 @@ from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarant
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
+from oneleader.modelcheck.search.table import Cell, Mark
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.report import claims, edit, phrases
 from oneleader.report.checks import build_check_section
@@ -522,3 +523,9 @@ def test_one_leader_at_a_time_is_disclaimed_if_its_check_omits_a_fault(omitted: 
     kinds = {gap.kind for gap in claims.list_exclusions(Evidence(protocol, (verdict(protocol, search),)))}
     assert (claims.STATED_EXCLUSIVITY in kinds) is (omitted == "nothing")
     assert ("not_claimed.exclusivity" in kinds) is (omitted != "nothing")
+
+
+def test_failure_of_the_comparison_refutes_a_proved_spec() -> None:
+    failed = Cell("fault_tolerance", (3,), Mark.VIOLATED, reason="some simulated elections found no leader")
+    evidence = Evidence(RAFT, proved=(make_proved_properties(RAFT, (None,)),), compared=(failed,))
+    assert [claim.standing for claim in build_claims(evidence, "1")] == [ClaimStatus.REFUTED, ClaimStatus.PROVED]

@@ -8,6 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from msgspec import structs
+
 from oneleader.modelcheck.liveness.models.needs import OLD_MESSAGES, UNTIMELY_TIMEOUTS, Need, merge_needs
 from oneleader.modelcheck.liveness.results import LivenessResult, RecoversResult
 from oneleader.modelcheck.search.verdict import Exploration
@@ -15,6 +17,7 @@ from oneleader.report.earlier.wordings import list_statements
 from oneleader.report.evidence import Evidence
 from oneleader.report.model import Report, Statement, Text, state
 from oneleader.report.phrases import describe_conditions, join_statements
+from oneleader.report.wording import load_wording
 from oneleader.spec.environment import LOSSES
 from oneleader.spec.protocol import Check, Protocol, Row
 
@@ -98,3 +101,17 @@ def _read_need(condition: Statement) -> Need:
     inputs = {str(quoted).strip("`") for names in lists if isinstance(names, tuple) for quoted in names}
     others = {AIDS[aid.kind] for aid in aids if aid.kind in AIDS}
     return Need(frozenset(inputs | others), is_certain=condition.kind == "condition.only_if")
+
+
+def count_crashes_without_loss(computed: Report) -> Report:
+    """Give the comparison the numbers from the table of fault tolerance, which were counted without loss."""
+    compared, tolerance = computed.compared, computed.tolerance
+    rows = [row for row in tolerance.rows if row.title == state("tolerance.crashes")] if tolerance else []
+    if compared is None or tolerance is None or not rows:
+        return computed
+    words = load_wording().format
+    counts = dict(zip(map(words, tolerance.columns), map(words, rows[0].cells), strict=True))
+    quorums, crashes, *others = compared.rows
+    figures = tuple(counts.get(column, own) for column, own in zip(compared.columns, crashes.figures, strict=True))
+    compared = structs.replace(compared, rows=(quorums, structs.replace(crashes, figures=figures), *others))
+    return structs.replace(computed, compared=compared)
