@@ -25,7 +25,6 @@ from oneleader.api.guarantees import describe_peer_restoring, name_standings, pr
 from oneleader.api.results import Counterexample, Progress, Result, ignore
 from oneleader.modelcheck.base.run import RunContext, call_once_after
 from oneleader.modelcheck.liveness.results import TimelyResult
-from oneleader.modelcheck.proof.default_sizes import choose_proof_sizes
 from oneleader.modelcheck.proof.explain import counterexamples
 from oneleader.modelcheck.proof.explain.as_text import describe_proof
 from oneleader.modelcheck.proof.explain.clause_check import ClauseResult
@@ -41,6 +40,7 @@ from oneleader.modelcheck.proof.invariants.common.inferred_clauses import FoundC
 from oneleader.modelcheck.proof.prove import ProofOptions, explain_stopped_search, prove_or_refute
 from oneleader.modelcheck.proof.purpose import Purpose
 from oneleader.modelcheck.proof.search.attempts import count_proved_sizes
+from oneleader.modelcheck.proof.search.default_sizes import choose_proof_sizes
 from oneleader.modelcheck.proof.task import ProofTask, share_proof
 from oneleader.modelcheck.proof.trusted.answers import VIOLATED
 from oneleader.modelcheck.proof.trusted.certificate.consistency import verify_only_invariants_added

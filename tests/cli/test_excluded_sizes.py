@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.proof.default_sizes import choose_proof_sizes
+from oneleader.modelcheck.proof.search.default_sizes import choose_proof_sizes
 from oneleader.modelcheck.render.next_steps import format_size_assumption
 from oneleader.modelcheck.semantics.initial_states import is_size_allowed
 from tests.compiler import needs_compiler

@@ -30,9 +30,9 @@ from oneleader.cli.reporting.build import EXIT_UNKNOWN, build_report
 from oneleader.cli.reporting.inputs import read_author_inputs, read_without_directory
 from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.default_sizes import choose_proof_sizes
 from oneleader.modelcheck.proof.explain.as_text import describe_announcement
 from oneleader.modelcheck.proof.prove import ProofOptions
+from oneleader.modelcheck.proof.search.default_sizes import choose_proof_sizes
 from oneleader.modelcheck.proof.trusted.answers import UNKNOWN
 from oneleader.modelcheck.proof.trusted.encode.satisfiable import require_satisfiable_sizes
 from oneleader.modelcheck.proof.trusted.scope import expand_size
