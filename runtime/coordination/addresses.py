@@ -267,7 +267,7 @@ def _create_kubernetes(settings: ClientSettings) -> LockService:
 def _create_consul(settings: ClientSettings) -> LockService:
     from oneleader.runtime.coordination.consul import ConsulLock
 
-    delay = settings.seconds("lock-delay", 0.0)
+    delay = settings.seconds("lock-delay", 0.0) if "lock-delay" in settings.options else None
     return ConsulLock(
         settings.url(),
         settings.key,

@@ -28,14 +28,15 @@ session and cannot release a later grant.
 
 - A TTL is between 10 s (or the servers' `session_ttl_min`) and 86400 s. Requests are clamped to this range, and the
   grant reports the result. The TTL is a lower bound. Consul ends a session up to two TTLs after its last renewal (its
-  servers wait the full two), and later still if it elects a leader, because all sessions then restart. Replacing a dead
-  holder takes at least 10 s to 20 s. Under load, Consul may answer a renewal with a longer TTL than was requested.
+  servers wait the full two), and later still if it elects a leader, because all sessions then restart. The lock delay
+  comes on top of that. Under load, Consul may answer a renewal with a longer TTL than was requested.
 - A renewal that arrives just as those two TTLs end can succeed although the session is being destroyed. A client that
   is this late may be replaced right after its renewal. The token tells the two apart.
 - Sessions normally also end when the agent's node fails its health check (`serfHealth`), whatever is left of the TTL.
   The lock would then be lost before its granted time, so sessions are created without checks.
-- The *lock delay* is how long nobody can acquire a key after its session has expired. Consul's default of 15 s is meant
-  for holders that do not track their own time. Here the default is 0. It does not apply after a release.
+- A session still ends at once when its agent leaves the cluster, as a client agent does on SIGTERM. Only the *lock
+  delay* then protects the holder: nobody can acquire the key for that long after its session has ended. By default, the
+  delay therefore equals the TTL, and a TTL above the longest delay is refused. There is no delay after a release.
 - Locks are advisory. Anyone who can write the key can modify, delete or release it, whoever holds it.
 - Newer releases reject keys with characters other than letters, digits and `,-_./`, and some suffixes such as `.json`.
 - If the reply to a session's creation is lost, that session remains until its TTL expires. It holds nothing.
@@ -43,7 +44,6 @@ session and cannot release a later grant.
 
 from __future__ import annotations
 
-import asyncio
 import math
 import re
 import secrets
@@ -64,13 +64,15 @@ from oneleader.runtime.coordination.common.client import (
     validate_time_to_live,
 )
 from oneleader.runtime.coordination.common.http import Endpoints, Reply, is_busy, with_repeat
-from oneleader.runtime.coordination.service import Grant, UnavailableError
+from oneleader.runtime.coordination.service import Grant, UnavailableError, UnusableStoreError
 
 MAX_TTL_SECONDS = 86400
 """The longest TTL that Consul accepts, in seconds."""
 TOO_SHORT = re.compile(rb"Invalid Session TTL .*must be between \[([^=]+)=")
 """The error, sent with status 500, for a TTL below the servers' minimum."""
 MAX_LOCK_DELAY_SECONDS = 60.0
+FREE_LOCK_POLL_SECONDS = 1.0
+"""Seconds between two hints while the key is free, because Consul does not announce the end of a lock delay."""
 ATTEMPTS = 3
 UNITS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "h": 3600.0}
 PART = re.compile(rf"(\d+\.?\d*)({'|'.join(UNITS)})")
@@ -108,7 +110,7 @@ class ConsulLock:
         agent: The agent's URL, usually `http://127.0.0.1:8500`.
         key: The key that represents the lock.
         timeout: The time limit of each call, in seconds.
-        lock_delay: Consul's lock delay, in seconds, up to 60.
+        lock_delay: Consul's lock delay, in seconds, up to 60. By default, it equals the TTL.
         behavior: What happens to the key when its holder's session expires. An explicit release always keeps the key.
         tls: The context for https.
         token: An ACL token, or a function that returns the current one.
@@ -120,14 +122,14 @@ class ConsulLock:
         key: str,
         *,
         timeout: float = 5.0,
-        lock_delay: float = 0.0,
+        lock_delay: float | None = None,
         behavior: Literal["release", "delete"] = "release",
         tls: ssl.SSLContext | None = None,
         token: str | Callable[[], str] | None = None,
     ) -> None:
         if not key or key.startswith("/"):
             raise ValueError(f"the lock's key must not be empty or start with a slash, got {key!r}")
-        if not 0 <= lock_delay <= MAX_LOCK_DELAY_SECONDS:
+        if lock_delay is not None and not 0 <= lock_delay <= MAX_LOCK_DELAY_SECONDS:
             raise ValueError(f"the lock delay must be from 0 to {MAX_LOCK_DELAY_SECONDS:g} s, got {lock_delay}")
         if behavior not in ("release", "delete"):
             raise ValueError(f"the behavior must be release or delete, got {behavior!r}")
@@ -146,6 +148,12 @@ class ConsulLock:
 
     async def acquire(self, time_to_live: float) -> Grant | None:
         seconds = min(math.ceil(validate_time_to_live(time_to_live)), MAX_TTL_SECONDS)
+        if self._lock_delay is None and seconds > MAX_LOCK_DELAY_SECONDS:
+            raise UnusableStoreError(
+                f"Consul protects a holder whose agent stops for at most {MAX_LOCK_DELAY_SECONDS:g} s, which does not "
+                f"cover a lease of {time_to_live:g} s; shorten the lease, or add "
+                f"?lock-delay={MAX_LOCK_DELAY_SECONDS:g} to the URL to accept two holders for the rest of it"
+            )
 
         async def attempt() -> tuple[Grant | None] | None:
             held = await self._read_key()
@@ -220,10 +228,11 @@ class ConsulLock:
         return self._session.id, granted
 
     async def _create_session(self, seconds: float) -> Reply:
+        delay = min(seconds, MAX_LOCK_DELAY_SECONDS) if self._lock_delay is None else self._lock_delay
         request = {
             "Name": self._name,
             "TTL": f"{seconds:g}s",
-            "LockDelay": f"{round(self._lock_delay * 1000)}ms",
+            "LockDelay": f"{round(delay * 1000)}ms",
             "Behavior": self._behavior,
             "Checks": [],  # the name of NodeChecks in older releases
             "NodeChecks": [],
@@ -284,14 +293,14 @@ class ConsulLock:
 
     async def _watch(self, notify: Callable[[], None]) -> None:
         """Follow the key with blocking queries. Consul adds up to a sixteenth to the requested wait."""
-        index = 0
+        index, wait = 0, WATCH_RESTART_SECONDS
         backoff = Backoff()
         previous_keys: list[_Key] | None = None
         while True:
             start = time.monotonic()
             params = {
                 "consistent": "",
-                **({} if index == 0 else {"index": str(index), "wait": f"{WATCH_RESTART_SECONDS:g}s"}),
+                **({} if index == 0 else {"index": str(index), "wait": f"{wait:g}s"}),
             }
             reply = await self._agent.ask(
                 "GET", self._path, params=params, share=WATCH_RESTART_SECONDS * 17 / 16 + self._calls.timeout
@@ -299,11 +308,9 @@ class ConsulLock:
             if reply.status not in (200, 404):
                 raise reply.make_unexpected_error("watching the key")
             keys = reply.read(list[_Key]) if reply.status == 200 else []
-            if not keys or not keys[0].session:
+            if is_free := not keys or not keys[0].session:
                 notify()
-                if self._lock_delay:  # Consul does not announce the end of the lock delay
-                    await asyncio.sleep(self._lock_delay)
-                    notify()
+            wait = FREE_LOCK_POLL_SECONDS if is_free else WATCH_RESTART_SECONDS
             try:
                 new_index = int(reply.headers.get("X-Consul-Index", "0"))
             except ValueError as error:

@@ -8,8 +8,9 @@ from typing import Any, Literal
 
 import pytest
 
+from oneleader.runtime.coordination.addresses import service_at
 from oneleader.runtime.coordination.consul import ConsulLock, _seconds
-from oneleader.runtime.coordination.service import UnavailableError
+from oneleader.runtime.coordination.service import RejectedError, UnavailableError
 from tests.runtime.coordination.standins.consul import ConsulStandin, Key
 from tests.runtime.coordination.standins.http import Asked, Fate, Said
 from tests.runtime.coordination.worlds import answered, closing, granted, granted_in_time, taken_when_told
@@ -30,7 +31,7 @@ def server() -> Iterator[ConsulStandin]:
 
 
 def client_of(server: ConsulStandin, **named: Any) -> ConsulLock:
-    return ConsulLock(f"http://127.0.0.1:{server.port}", KEY, **named)
+    return ConsulLock(f"http://127.0.0.1:{server.port}", KEY, **{"lock_delay": 0, **named})
 
 
 def key(server: ConsulStandin) -> Key:
@@ -77,6 +78,26 @@ async def test_session_has_no_health_checks(server: ConsulStandin) -> None:
         assert (session.time_to_live, session.lock_delay, session.behavior) == (LONG, 0, "release")
         (asked,) = [each for each in server.requests if each.path.endswith("/create")]
         assert b'"NodeChecks":[]' in asked.body and b'"Checks":[]' in asked.body
+
+
+@pytest.mark.parametrize(("asked", "delay"), [(2, 10), (60, 60)])
+async def test_lease_outlasts_a_session_that_ends_early(server: ConsulStandin, asked: float, delay: float) -> None:
+    """An agent that leaves the cluster ends its sessions at once."""
+    one, other = (service_at(f"consul://127.0.0.1:{server.port}", "test", 10, None, lock=KEY) for _ in range(2))
+    async with closing(one, other):
+        await granted(one, asked)
+        assert [session.lock_delay for session in server.sessions.values()] == [delay]
+        server.end_sessions()
+        assert await other.acquire(asked) is None
+
+
+async def test_ttl_above_the_longest_delay_needs_an_explicit_delay(server: ConsulStandin) -> None:
+    default, explicit = client_of(server, lock_delay=None), client_of(server, lock_delay=60)
+    async with closing(default, explicit):
+        with pytest.raises(RejectedError, match="lock-delay=60"):
+            await default.acquire(61)
+        assert not server.sessions
+        await granted(explicit, 61)
 
 
 async def test_renew_returns_ttl_extended_by_loaded_server(server: ConsulStandin) -> None:
@@ -356,7 +377,7 @@ async def test_key_rejected_by_newer_consul_is_reported(server: ConsulStandin) -
     one = ConsulLock(f"http://127.0.0.1:{server.port}", "locks/a b")
     async with closing(one):
         with pytest.raises(UnavailableError, match="invalid character"):
-            await one.acquire(LONG)
+            await one.acquire(10)
 
 
 @pytest.mark.parametrize(

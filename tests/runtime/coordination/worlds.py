@@ -94,7 +94,7 @@ def kubernetes(server: Pausable) -> World:
 
 def consul(server: Pausable, speed: float) -> World:
     def make(port: int, name: str, timeout: float) -> LockService:
-        return ConsulLock(_url(port), f"locks/{name}", timeout=timeout, behavior="delete")
+        return ConsulLock(_url(port), f"locks/{name}", timeout=timeout, lock_delay=0, behavior="delete")
 
     return World("consul", server, make, short=10, long=60 * speed, speed=speed)
 
