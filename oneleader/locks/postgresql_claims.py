@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from oneleader.runtime.coordination.common.records import Snapshot
-from oneleader.runtime.coordination.drivers.postgresql_session import COMMIT_DURABLY, Session, Table
+from oneleader.runtime.coordination.drivers.postgresql_session import COMMIT_DURABLY, NOW_MICROSECONDS, Session, Table
 
 TABLE = Table("oneleader_jobs", "name text PRIMARY KEY, claims text NOT NULL")
-READ = "SELECT (SELECT claims FROM oneleader_jobs WHERE name = %(name)s), extract(epoch FROM now())::float8"
+READ = f"SELECT (SELECT claims FROM oneleader_jobs WHERE name = %(name)s), {NOW_MICROSECONDS}"
 INSERT = f"""
 INSERT INTO oneleader_jobs (name, claims) VALUES (%(name)s, %(new)s) ON CONFLICT DO NOTHING
 RETURNING {COMMIT_DURABLY}"""
@@ -25,7 +25,10 @@ SELECT CASE WHEN %(id)s < txid_snapshot_xmax(txid_current_snapshot()) THEN txid_
 
 
 class PostgresRecord:
-    """The `Record` of the job `name` in the database at the libpq URL `url`."""
+    """The `Record` of the job `name` in the database at the libpq URL `url`.
+
+    Its tokens follow the server's clock, so they keep rising on a standby that has missed the last claims.
+    """
 
     def __init__(self, url: str, name: str, timeout: float) -> None:
         self.session = Session(url, TABLE, name, timeout)
@@ -33,7 +36,7 @@ class PostgresRecord:
     async def read(self) -> Snapshot:
         row = await self.session.fetch(READ, {})
         assert row is not None
-        return Snapshot(row[0] or "", row[1], repair="delete the job's row from oneleader_jobs")
+        return Snapshot(row[0] or "", row[1] / 1e6, min_token=row[1], repair="delete the job's row from oneleader_jobs")
 
     async def swap(self, expected: Snapshot, text: str) -> bool:
         parameters = {"old": expected.text, "new": text}

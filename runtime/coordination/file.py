@@ -7,8 +7,8 @@ first. Unlike with `flock`, a process that is paused in the middle of a write bl
 Whatever is created gets the permissions of the directory around it, and its owner and group where possible, so every
 user of that directory can use the record, whatever the umask. Both files are touched whenever the record is used.
 
-**Failure modes:** time is measured by the wall clock, so setting it forward ends a lease early. Deleting the files
-resets the record, and tokens then continue from the clock. Deleting their directory too resets the tokens. Network file
+**Failure modes:** time is measured by the wall clock, so setting it forward ends a lease early. A new record
+takes its first token from that clock, so tokens keep rising if the files or their directory are deleted. Network file
 systems are not supported, because their clients cache directories.
 """
 
@@ -112,13 +112,14 @@ class FileRecord:
 
     def _read(self) -> Snapshot:
         listings = set()
-        repair = f"delete the files in {self._path}, but keep the directory so that tokens keep rising"
+        repair = f"delete the files in {self._path}"
         for _ in range(READ_ATTEMPTS):  # a concurrent write can hide the head or delete the value
             try:
                 files = self._list_files()
+                is_new = not files and not any(self._path.iterdir())
             except FileNotFoundError:
-                return Snapshot("", time.time())
-            if not files and not any(self._path.iterdir()):
+                files, is_new = [], True
+            if is_new:
                 return Snapshot("", time.time(), min_token=time.time_ns() // 1000)
             listings.add(frozenset(files))
             heads = [path for path in files if path.suffix == ".head"]

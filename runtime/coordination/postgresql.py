@@ -3,11 +3,14 @@
 **Requests.** Each operation is one statement, so a paused client never holds a row lock. A release notifies
 the waiters. Behind a pooler such as PgBouncer, they poll instead.
 
-**The fencing token** is a counter in the row, which is never deleted. Every new grant increments it.
+**The fencing token** is one more than the last, and at least the server's clock in microseconds. The clock covers a
+server that has missed the last grants, such as a promoted standby or a restored backup, unless it is behind the clock
+that gave them.
 
 **Failure modes:**
 
-- An asynchronous replica that is promoted may have missed the last grants, and then issues their tokens again.
+- An asynchronous replica that is promoted may have missed the last grants, and then grants a lock that is still
+  held. Only the token tells the two holders apart.
 - Time is measured by the server's wall clock. Setting it forward ends a lease early.
 - Anyone who can write the row can steal the lock.
 """
@@ -22,7 +25,7 @@ from contextlib import suppress
 from oneleader.runtime.coordination.common.client import WATCH_RESTART_SECONDS, Calls, validate_time_to_live
 from oneleader.runtime.coordination.common.sharing import wait_for_event
 from oneleader.runtime.coordination.drivers.postgresql_connection import Row
-from oneleader.runtime.coordination.drivers.postgresql_session import COMMIT_DURABLY, Session, Table
+from oneleader.runtime.coordination.drivers.postgresql_session import COMMIT_DURABLY, NOW_MICROSECONDS, Session, Table
 from oneleader.runtime.coordination.service import Grant, UnavailableError
 
 POLL_INTERVAL_SECONDS = 0.25
@@ -36,7 +39,8 @@ TABLE = Table(
 # The NOT EXISTS clause only spares a refused request the row lock and the transaction ID.
 ACQUIRE = f"""
 INSERT INTO oneleader_locks AS held (name, holder, token, expires_at)
-SELECT %(name)s, %(me)s, greatest(%(granted)s::bigint, 0) + 1, now() + make_interval(secs => %(seconds)s)
+SELECT %(name)s, %(me)s, greatest(%(granted)s::bigint + 1, {NOW_MICROSECONDS}),
+    now() + make_interval(secs => %(seconds)s)
 WHERE NOT EXISTS (SELECT FROM oneleader_locks WHERE name = %(name)s AND holder <> %(me)s AND expires_at > now())
 ON CONFLICT (name) DO UPDATE SET
     holder = excluded.holder,

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from bench.support.servers import RedisServer, Server
+from oneleader import Lock
 from tests.locks.stores_support import STORES, Store
 from tests.runtime.coordination.servers import started
 from tests.support.postgresql import PostgresServer, run_pgbouncer, run_postgresql
@@ -52,3 +53,10 @@ def file_url(tmp_path: Path) -> str:
 def name() -> str:
     """A unique name that needs escaping in a URL, a path and a query."""
     return f"../it's 100% a+b&é/{secrets.token_hex(4)}"
+
+
+@pytest.fixture
+def first_token(file_url: str) -> int:
+    """The token of a first grant of the lock `a`. Each later grant adds one."""
+    with Lock(file_url, "a") as lease:
+        return lease.token

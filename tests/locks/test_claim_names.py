@@ -186,7 +186,7 @@ def test_failed_call_is_retried_under_another_signature_with_a_higher_token(file
         with pytest.raises(KeyError):
             once(fail)(1)
     once(define("app.bill", lambda client, claim: tokens.append(claim.token)))(1)
-    assert (once(fail)(1), tokens) == (None, [1, 2, 3])
+    assert (once(fail)(1), len(tokens), tokens) == (None, 3, sorted(set(tokens)))
 
 
 @pytest.mark.parametrize("store", [STORES["postgresql"]], indirect=True)

@@ -27,10 +27,11 @@ def append(text: str, status: int = 0) -> tuple[str, ...]:
     return "--", "sh", "-c", f"echo {text} >> runs; exit {status}"
 
 
-def test_command_gets_token_and_its_status_is_returned(file_url: str, tmp_path: Path) -> None:
-    for arguments in ((file_url, "--name", "a b"), (f"{file_url}?lock=a+b",), (file_url,), (file_url,)):
+def test_command_gets_token_and_its_status_is_returned(file_url: str, first_token: int, tmp_path: Path) -> None:
+    for arguments in ((file_url, "--name", "a b"), (f"{file_url}?lock=a+b",), (file_url, "--name", "a")):
         assert run_cli("run", *arguments, *append("$ONELEADER_TOKEN", 7), cwd=tmp_path).returncode == 7
-    assert (tmp_path / "runs").read_text().split() == ["1", "2", "1", "2"]
+    first, second, other = map(int, (tmp_path / "runs").read_text().split())
+    assert (second, other) == (first + 1, first_token + 1)
 
 
 @pytest.mark.parametrize(("flags", "statuses"), [((), [7, 0, 0]), (("--at-least-once",), [7, 8, 0])])
@@ -86,14 +87,14 @@ def test_url_form_does_not_import_the_checker(file_url: str) -> None:
     assert not modules & {"oneleader.modelcheck", "oneleader.codegen", "oneleader.api", "z3", "lark", "numpy"}
 
 
-def test_sigterm_is_forwarded_and_releases_lock(file_url: str) -> None:
+def test_sigterm_is_forwarded_and_releases_lock(file_url: str, first_token: int) -> None:
     script = "trap 'exit 7' TERM; echo started; sleep 600 & wait"
     with start_python(*RUN, file_url, "--name", "a", "--ttl", "1h", "--", "sh", "-c", script) as process:
         assert process.stdout.readline() == "started\n"
         process.terminate()
         assert process.wait() == 7
     with Lock(file_url, "a", ttl="1h", timeout=0) as lease:
-        assert lease.token == 2
+        assert lease.token == first_token + 2
 
 
 def test_command_is_stopped_on_loss_and_restarted_with_new_token(file_url: str) -> None:

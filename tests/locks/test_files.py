@@ -49,18 +49,20 @@ def test_users_of_a_directory_share_its_locks(
 ) -> None:
     shutil.chown(reachable_directory, owner, group)
     reachable_directory.chmod(mode)
-    for token, user in enumerate((*users, users[0]), 1):
+    tokens = []
+    for user in (*users, users[0]):
         with start_python("-c", AS_USER, (reachable_directory / "new").as_uri(), str(user), str(0o077)) as process:
-            assert process.stdout.read() == f"{token}\n"
+            tokens.append(int(process.stdout.read()))
+    assert [token - tokens[0] for token in tokens] == list(range(len(users) + 1))
     assert all(path.stat().st_mode & ~mode & 0o077 == 0 for path in reachable_directory.rglob("*"))
 
 
-def test_every_use_makes_all_files_recent(file_url: str, tmp_path: Path) -> None:
+def test_every_use_makes_all_files_recent(file_url: str, first_token: int, tmp_path: Path) -> None:
     job = Once(file_url, "a", per="270000h")(lambda: True)
-    assert (acquire(file_url), job()) == (1, True)
+    assert (acquire(file_url), job()) == (first_token + 1, True)
     for path in tmp_path.glob("locks/*/*"):
         os.utime(path, (0, 0))
-    assert (acquire(file_url), job()) == (2, None)
+    assert (acquire(file_url), job()) == (first_token + 2, None)
     assert all(path.stat().st_mtime and path.stat().st_atime for path in tmp_path.glob("locks/*/*"))
 
 
@@ -75,12 +77,12 @@ def test_tokens_rise_after_a_cleaner_has_removed_every_file(file_url: str, tmp_p
 
 
 def test_missing_head_is_repaired_by_the_command_in_the_error(file_url: str, tmp_path: Path) -> None:
-    acquire(file_url)
+    token = acquire(file_url)
     next(tmp_path.rglob("*.head")).unlink()
     with pytest.raises(RejectedError) as error:
         acquire(file_url)
     subprocess.run(re.search("`(.*)`", str(error.value))[1], shell=True, check=True)
-    assert acquire(file_url) == 2
+    assert acquire(file_url) == token + 1
 
 
 def test_damaged_value_says_which_files_to_delete(file_url: str, tmp_path: Path) -> None:

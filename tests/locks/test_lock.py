@@ -64,11 +64,11 @@ def test_timeout_raises_while_lock_is_held(file_url: str, timeout: int | str) ->
         thread.submit(Lock(file_url, "a", timeout=timeout).__enter__).result()
 
 
-def test_exception_releases_lock(file_url: str) -> None:
+def test_exception_releases_lock(file_url: str, first_token: int) -> None:
     with pytest.raises(KeyError), Lock(file_url, "a", ttl="1h"):
         raise KeyError
     with Lock(file_url, "a", ttl="1h", timeout=0) as lease:
-        assert lease.token == 2
+        assert lease.token == first_token + 2
 
 
 def test_unreachable_service_times_out() -> None:
@@ -83,13 +83,15 @@ def test_reentry_raises_instead_of_waiting(file_url: str) -> None:
 
 
 @pytest.mark.parametrize(("timeout", "error"), [(None, RuntimeError), ("1h", RuntimeError), ("1h", TimeoutError)])
-def test_second_object_for_a_held_lock_raises(file_url: str, timeout: str | None, error: type[Exception]) -> None:
+def test_second_object_for_a_held_lock_raises(
+    file_url: str, first_token: int, timeout: str | None, error: type[Exception]
+) -> None:
     inner = Lock(f"{file_url}/", "a", timeout=timeout)
     with Lock(file_url, "a"), Lock(file_url, "b"), Lock(f"{file_url}/other", "a"):  # noqa: SIM117
         with pytest.raises(error, match="reentrant"), inner:
             pytest.fail("entered twice")
     with inner as lease:
-        assert lease.token == 2
+        assert lease.token == first_token + 2
 
 
 def test_task_that_would_block_the_holder_raises(file_url: str) -> None:
@@ -225,7 +227,7 @@ def test_loss_cancels_task_and_raises(file_url: str, tmp_path: Path) -> None:
     assert asyncio.run(scenario()) == 0
 
 
-def test_cancellation_propagates_and_releases(file_url: str) -> None:
+def test_cancellation_propagates_and_releases(file_url: str, first_token: int) -> None:
     async def hold(entered: asyncio.Event) -> None:
         async with Lock(file_url, "a", ttl="1h"):
             entered.set()
@@ -244,7 +246,7 @@ def test_cancellation_propagates_and_releases(file_url: str) -> None:
 
     asyncio.run(scenario())
     with Lock(file_url, "a", ttl="1h", timeout=0) as lease:
-        assert lease.token == 2
+        assert lease.token == first_token + 2
 
 
 @pytest.mark.parametrize(
@@ -307,7 +309,7 @@ asyncio.run(work())
 
 
 @pytest.mark.parametrize("holder", HOLDERS)
-def test_sigterm_ends_block_releases_lock_and_terminates(file_url: str, holder: str) -> None:
+def test_sigterm_ends_block_releases_lock_and_terminates(file_url: str, first_token: int, holder: str) -> None:
     with start_python("-c", PROLOGUE + HOLDERS[holder], file_url) as process:
         assert process.stdout.readline() == "held\n"
         if holder != "task":
@@ -315,7 +317,7 @@ def test_sigterm_ends_block_releases_lock_and_terminates(file_url: str, holder: 
         process.terminate()
         assert (process.stdout.read(), process.wait()) == ("stopped\n", -signal.SIGTERM)
     with Lock(file_url, "a", ttl="1h", timeout=0) as lease:
-        assert lease.token == 2
+        assert lease.token == first_token + 2
 
 
 SIGNAL_OTHER_THREAD = """
@@ -360,7 +362,7 @@ def test_own_handler_runs_during_a_wait_if_another_thread_gets_the_signal(file_u
         assert process.wait(TIMEOUT_SECONDS) == 7
 
 
-def test_own_sigterm_handler_is_kept_and_exit_releases_lock(file_url: str) -> None:
+def test_own_sigterm_handler_is_kept_and_exit_releases_lock(file_url: str, first_token: int) -> None:
     program = "import signal, sys\nsignal.signal(signal.SIGTERM, lambda *_: sys.exit(7))\n" + PROLOGUE
     with start_python(
         "-c", program + HOLDERS["other_thread"].replace("=work", "=work, daemon=True"), file_url
@@ -370,7 +372,7 @@ def test_own_sigterm_handler_is_kept_and_exit_releases_lock(file_url: str) -> No
         process.terminate()
         assert process.wait() == 7
     with Lock(file_url, "a", ttl="1h", timeout=0) as lease:
-        assert lease.token == 2
+        assert lease.token == first_token + 2
 
 
 def test_sigterm_terminates_block_that_ignores_it_and_keeps_lock(file_url: str) -> None:

@@ -60,11 +60,12 @@ def test_async_decorator_and_block_share_claims(store: Store, name: str) -> None
 
 def test_slots_are_aligned_to_utc_and_jobs_are_independent(file_url: str) -> None:
     local = (NOON + HOUR / 2).astimezone(timezone(timedelta(hours=5, minutes=45)))
-    assert try_claim(file_url, "a", local) == Claim(NOON, 1)
+    first = try_claim(file_url, "a", local)
+    assert first.slot == NOON
     assert try_claim(file_url, "a", NOON + HOUR - timedelta(microseconds=1)) is None
-    assert try_claim(file_url, "a", NOON + HOUR) == Claim(NOON + HOUR, 2)
-    assert try_claim(file_url, "a", NOON - HOUR) == Claim(NOON - HOUR, 3)
-    assert try_claim(file_url, "b") == Claim(NOON, 1)
+    assert try_claim(file_url, "a", NOON + HOUR) == Claim(NOON + HOUR, first.token + 1)
+    assert try_claim(file_url, "a", NOON - HOUR) == Claim(NOON - HOUR, first.token + 2)
+    assert try_claim(file_url, "b").slot == NOON
 
 
 @pytest.mark.parametrize(("guarantee", "is_retried"), [("at-most-once", False), ("at-least-once", True)])
@@ -156,18 +157,18 @@ def read_tokens(store: Store, table: str) -> list[int]:
 @with_postgresql
 def test_exactly_once_rolls_back_superseded_owner(store: Store, name: str, table: str) -> None:
     with start_python("-c", OWNER, store.url, name, "exactly-once", table) as owner:
-        assert owner.stdout.readline() == "1\n"
+        superseded = int(owner.stdout.readline())
         with Once(store.url, name, per="1h", at=NOON, guarantee="exactly-once") as claim:
             claim.connection.execute(f"INSERT INTO {table} VALUES (%s)", [claim.token])
         owner.send_signal(signal.SIGCONT)
         assert owner.wait() == 7
-    assert read_tokens(store, table) == [2]
+    assert read_tokens(store, table) == [claim.token] != [superseded]
 
 
 @with_postgresql
 def test_exactly_once_commits_only_the_successful_attempt(store: Store, name: str, table: str) -> None:
     @Once(store.url, name, per="1h", at=NOON, guarantee="exactly-once")
-    async def job(ending: str, claim: Claim) -> str:
+    async def job(ending: str, claim: Claim) -> int:
         await claim.connection.execute(f"INSERT INTO {table} VALUES (%s)", [claim.token])
         if ending == "commit":
             await claim.connection.commit()
@@ -176,13 +177,13 @@ def test_exactly_once_commits_only_the_successful_attempt(store: Store, name: st
         elif ending == "swallow":
             with contextlib.suppress(psycopg.Error):
                 await claim.connection.execute("SELECT 1 / 0")
-        return "ran"
+        return claim.token
 
     for ending, error in (("commit", psycopg.Error), ("rollback", RuntimeError), ("swallow", psycopg.Error)):
         with pytest.raises(error):
             asyncio.run(job(ending))
-    assert [asyncio.run(job("return")) for _ in range(2)] == ["ran", None]
-    assert read_tokens(store, table) == [4]
+    token, repeated = (asyncio.run(job("return")) for _ in range(2))
+    assert (read_tokens(store, table), repeated) == ([token], None)
 
 
 @with_postgresql
@@ -216,7 +217,7 @@ def test_job_starts_only_after_an_acknowledged_write(
 
     monkeypatch.setattr(FileRecord, "swap", lose_first_replies)
     with Once(file_url, "a", per="1h", at=NOON, guarantee=guarantee, ttl="1h") as claim:
-        assert (claim, writes) == (Claim(NOON, 1), [True] * 3)
+        assert (claim.slot, writes) == (NOON, [True] * 3)
     assert try_claim(file_url, "a") is None
 
 
@@ -263,7 +264,7 @@ def test_coroutine_that_is_not_awaited_does_not_complete_the_slot(file_url: str)
     job = Once(file_url, "a", per="1h", at=NOON, guarantee="at-least-once")(lambda: send_reports())
     with pytest.raises(TypeError):
         job()
-    assert try_claim(file_url, "a", guarantee="at-least-once") == Claim(NOON, 2)
+    assert try_claim(file_url, "a", guarantee="at-least-once").slot == NOON
 
 
 def test_each_set_of_arguments_has_its_own_claim(store: Store, name: str) -> None:

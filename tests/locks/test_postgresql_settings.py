@@ -215,9 +215,9 @@ with oneleader.Once(sys.argv[1], "a", per="1h", at=noon, guarantee="exactly-once
 """
 
 
-@pytest.mark.parametrize(("moment", "token"), [("before", 2), ("after", 1)])
+@pytest.mark.parametrize(("moment", "is_retried"), [("before", True), ("after", False)])
 def test_serializable_job_paused_at_its_commit_has_one_effect(
-    create_database: Callable[..., str], moment: str, token: int
+    create_database: Callable[..., str], moment: str, is_retried: bool
 ) -> None:
     url = create_database("default_transaction_isolation = serializable")
     execute(url, "CREATE TABLE effects (token bigint)")
@@ -226,7 +226,8 @@ def test_serializable_job_paused_at_its_commit_has_one_effect(
         with exactly_once(url) as claim:
             if claim:
                 claim.connection.execute("INSERT INTO effects VALUES (%s)", [claim.token])
-    assert execute(url, "SELECT array_agg(token) FROM effects") == [token]
+    (token,) = execute(url, "SELECT array_agg(token) FROM effects")
+    assert (claim and claim.token) == (token if is_retried else None)
 
 
 def test_superseded_serializable_job_is_rolled_back(create_database: Callable[..., str]) -> None:
@@ -264,11 +265,11 @@ def test_crash_before_the_commit_leaves_a_serializable_job_to_be_retried(
             execute(primary.url, "SELECT txid_current()")
         return submit(client, function)
 
-    job = exactly_once(primary.url, ttl=600)(lambda claim: claim.token)
+    job = exactly_once(primary.url, ttl=600)(lambda claim: "ran")
     with monkeypatch.context() as patch, pytest.raises(ClaimLostError):  # noqa: PT012
         patch.setattr(ClaimClient, "submit", crash_and_submit)
         job()
-    assert [job(), job()] == [2, None]
+    assert [job(), job()] == ["ran", None]
 
 
 def test_wrong_password_is_rejected(primary: PostgresServer) -> None:

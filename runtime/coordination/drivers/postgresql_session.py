@@ -24,6 +24,7 @@ import psycopg  # after `postgresql_connection`, which explains how to install i
 
 COMMIT_DURABLY = "set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)"
 """An SQL expression that makes the current transaction wait for the disk, even if the server's default does not."""
+NOW_MICROSECONDS = "(extract(epoch FROM now()) * 1000000)::bigint"
 SETTINGS = """
 SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
 SET LOCAL statement_timeout = {milliseconds}; SET LOCAL lock_timeout = 0; SET LOCAL client_min_messages = warning;

@@ -93,7 +93,7 @@ async def test_concurrent_clients_create_the_table(postgresql_server: PostgresSe
     clients = [PostgresLock(make_conninfo(postgresql_server.url, dbname="fresh"), "a") for _ in range(6)]
     async with closing(*clients):
         grants = await asyncio.gather(*(client.acquire(60) for client in clients))
-    assert [grant.token for grant in grants if grant is not None] == [1]
+    assert sum(grant is not None for grant in grants) == 1
 
 
 async def test_holder_gets_higher_token_after_its_lease_expired(postgresql_server: PostgresServer) -> None:
@@ -101,7 +101,7 @@ async def test_holder_gets_higher_token_after_its_lease_expired(postgresql_serve
         first = await granted(client, 0.01)
         await asyncio.sleep(0.05)
         assert await client.renew(first.token) is None
-        assert (await granted(client, 60)).token == first.token + 1
+        assert (await granted(client, 60)).token > first.token
 
 
 async def test_only_direct_connections_listen(
