@@ -20,7 +20,6 @@ import dataclasses
 import functools
 import hashlib
 import inspect
-import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from decimal import Decimal
@@ -29,13 +28,7 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-log = logging.getLogger("oneleader")
-
 ARGUMENTS_NAMESPACE, KEY_NAMESPACE = "2", "key"
-SHARED_CLAIMS = (
-    "the job %r is called with different arguments, but runs only once per slot for all of them. Pass key= or "
-    "by_arguments=True to run it once for each set of arguments, or by_arguments=False to silence this warning"
-)
 
 
 class ClaimNames(NamedTuple):
@@ -60,13 +53,18 @@ class CallNamer:
         by_arguments: bool | Sequence[str] | None,
         key: Callable[..., object] | None,
     ) -> None:
+        if signature.parameters and by_arguments is None and key is None:
+            raise TypeError(
+                f"the job {job!r} has the parameter {next(iter(signature.parameters))!r}, so say which calls are the "
+                "same: pass key= or by_arguments=True to run it once for each value, or by_arguments=False to run "
+                "only the first call of each slot"
+            )
         selected = list(signature.parameters) if by_arguments is True else by_arguments or []
         if unknown := [name for name in selected if name not in signature.parameters]:
             raise TypeError(f"by_arguments: the job {job!r} has no parameter {unknown[0]!r}")
         self._job, self._by_arguments, self._key = job, by_arguments, key
         self._parameters = [parameter for name, parameter in signature.parameters.items() if name in selected]
         self._function_name = _name_function(function)
-        self._seen: set[str] = set()
 
     def name_call(self, arguments: Mapping[str, Any], args: Sequence[Any], kwargs: Mapping[str, Any]) -> ClaimNames:
         """Return the names of a call, whose `arguments` include the defaults. Raise `TypeError` if one is not plain."""
@@ -84,8 +82,6 @@ class CallNamer:
             with _explain_errors("key", "return a plain value, such as an ID, or a tuple such as ('user', 7)"):
                 _reject_objects(key)
                 claimed.append(self._format_name(KEY_NAMESPACE, enumerate(key if isinstance(key, tuple) else (key,))))
-        if not claimed and self._by_arguments is None:
-            self._warn_if_arguments_differ(arguments)
         return ClaimNames(list(dict.fromkeys(claimed)) or [self._job], read, inexact)
 
     def _name_by_arguments(self, arguments: Mapping[str, Any]) -> tuple[list[str], list[str]]:
@@ -116,16 +112,6 @@ class CallNamer:
     def _format_name(self, namespace: str, values: Iterable[tuple[int | str | None, object]]) -> str:
         labelled = {repr(label): _normalize(value) for label, value in values}
         return f"{self._job}:{namespace}:{_hash_json(labelled)}"
-
-    def _warn_if_arguments_differ(self, arguments: Mapping[str, Any]) -> None:
-        if len(self._seen) < 2:
-            plain = {name: value for name, value in arguments.items() if name not in ("self", "cls")}
-            try:
-                self._seen.add(_hash_json(plain))
-            except (TypeError, ValueError, RecursionError):  # `repr` could be slow or make a query
-                self._seen.add(str([id(value) for value in plain.values()]))
-            if len(self._seen) == 2:
-                log.warning(SHARED_CLAIMS, self._job)
 
 
 @contextlib.contextmanager

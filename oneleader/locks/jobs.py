@@ -93,7 +93,8 @@ class Once:
             returns a plain value such as an ID, or a tuple of them. Unlike `by_arguments`, it does not depend on the
             function's signature. With both, a call is skipped if either says that it has run.
         by_arguments: Give each set of arguments of a decorated function its own claims. Pass True for all parameters,
-            or their names. False shares the claims, as the default does, but without a warning.
+            or their names. With False, all calls share one claim. A function with parameters other than `claim` needs
+            this argument or `key`.
         skip_if_running: Skip a call while the run of another slot is active on any replica.
         on_skip: Called with a `Skip` when a call is skipped.
         at: A time in the slot to claim. By default, each call reads this host's clock.

@@ -8,6 +8,7 @@ import inspect
 import secrets
 import signal
 import time
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta, timezone
 
@@ -34,7 +35,7 @@ def try_claim(url: str, name: str, at: datetime = NOON, **options: object) -> Cl
 
 @pytest.mark.parametrize("guarantee", ["at-most-once", "at-least-once"])
 def test_concurrent_calls_run_job_once(store: Store, name: str, guarantee: str) -> None:
-    @Once(store.url, name, per="1h", at=NOON, guarantee=guarantee)
+    @Once(store.url, name, per="1h", at=NOON, guarantee=guarantee, by_arguments=False)
     def job(claim: Claim, number: int) -> tuple[datetime, bool]:
         return claim.slot, number in range(5)
 
@@ -167,7 +168,7 @@ def test_exactly_once_rolls_back_superseded_owner(store: Store, name: str, table
 
 @with_postgresql
 def test_exactly_once_commits_only_the_successful_attempt(store: Store, name: str, table: str) -> None:
-    @Once(store.url, name, per="1h", at=NOON, guarantee="exactly-once")
+    @Once(store.url, name, per="1h", at=NOON, guarantee="exactly-once", by_arguments=False)
     async def job(ending: str, claim: Claim) -> int:
         await claim.connection.execute(f"INSERT INTO {table} VALUES (%s)", [claim.token])
         if ending == "commit":
@@ -251,7 +252,7 @@ def test_constructor_names_invalid_argument(file_url: str, options: dict[str, ob
 
 
 def test_wrong_call_does_not_use_up_the_slot(file_url: str) -> None:
-    job = Once(file_url, "a", per="1h", at=NOON)(lambda number: number)
+    job = Once(file_url, "a", per="1h", at=NOON, by_arguments=False)(lambda number: number)
     with pytest.raises(TypeError):
         job()
     assert job(3) == 3
@@ -290,13 +291,16 @@ def test_by_arguments_selects_parameters_and_rejects_unstable_values(file_url: s
         pytest.fail("claimed")
 
 
-@pytest.mark.parametrize(("by_arguments", "warnings"), [(None, 1), (False, 0)])
-def test_claim_shared_by_different_arguments_warns_once(
-    file_url: str, caplog: pytest.LogCaptureFixture, by_arguments: bool | None, warnings: int
-) -> None:
-    job = Once(file_url, "a", per="1h", at=NOON, by_arguments=by_arguments)(lambda customer: customer)
+@pytest.mark.parametrize("job", [lambda customer: 0, lambda claim, customer=1: 0, lambda *args: 0, lambda self: 0])
+def test_job_with_parameters_must_say_which_calls_are_the_same(file_url: str, job: Callable[..., int]) -> None:
+    with pytest.raises(TypeError, match="by_arguments=False"):
+        Once(file_url, "a", per="1h")(job)
+
+
+def test_calls_share_one_claim_if_asked_to(file_url: str) -> None:
+    job = Once(file_url, "a", per="1h", at=NOON, by_arguments=False)(lambda customer: customer)
     assert [job(customer) for customer in "aabc"] == ["a", None, None, None]
-    assert caplog.text.count("by_arguments=True") == warnings
+    assert try_claim(file_url, "a") is None
 
 
 @pytest.mark.parametrize("guarantee", ["at-most-once", "at-least-once"])

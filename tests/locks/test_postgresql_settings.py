@@ -152,7 +152,7 @@ def test_job_keeps_the_isolation_level(create_database: Callable[..., str], leve
     url = create_database(f"default_transaction_isolation = '{level}'")
     execute(url, "CREATE TABLE account AS SELECT 100 AS balance")
 
-    @exactly_once(url, ttl=0.5)
+    @exactly_once(url, ttl=0.5, by_arguments=False)
     def add_interest(meanwhile: Callable[[], object], claim) -> str:
         (balance,) = claim.connection.execute("SELECT balance FROM account").fetchone()
         meanwhile()
