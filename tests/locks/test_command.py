@@ -69,18 +69,28 @@ def test_once_per_retries_only_if_asked(
     ],
 )
 def test_bad_input_exits_with_status_2(file_url: str, tmp_path: Path, arguments: str, named: str) -> None:
-    ended = run_cli("run", *arguments.replace("URL", file_url).split(), cwd=tmp_path)
+    name = () if "--name" in arguments or "node.toml" in arguments else ("--name", "a")
+    ended = run_cli("run", *name, *arguments.replace("URL", file_url).split(), cwd=tmp_path)
     assert ended.returncode == 2 and named in ended.stderr
 
 
+@pytest.mark.parametrize("flags", [(), LONG_SLOT])
+def test_name_is_required_and_the_error_gives_the_derived_one(
+    file_url: str, tmp_path: Path, flags: tuple[str, ...]
+) -> None:
+    ended = run_cli("run", file_url, *flags, "--", "true")
+    assert ended.returncode == 2 and "--name true-b5bea41b6c62 " in ended.stderr
+    assert not (tmp_path / "locks").exists()
+
+
 def test_missing_program_does_not_use_up_the_slot(file_url: str, tmp_path: Path) -> None:
-    assert run_cli("run", file_url, *LONG_SLOT, "--", "./missing", cwd=tmp_path).returncode == 127
+    assert run_cli("run", file_url, "--name", "a", *LONG_SLOT, "--", "./missing", cwd=tmp_path).returncode == 127
     assert not (tmp_path / "locks").exists()
 
 
 def test_url_form_does_not_import_the_checker(file_url: str) -> None:
     program = "import atexit, sys, oneleader.cli.main as cli; atexit.register(lambda: print(*sys.modules)); cli.main()"
-    with start_python("-c", program, "run", file_url, "--", "true") as process:
+    with start_python("-c", program, "run", file_url, "--name", "a", "--", "true") as process:
         modules = set(process.stdout.read().split())
         assert process.wait() == 0
     assert "oneleader.locks.lock" in modules

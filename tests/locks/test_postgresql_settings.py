@@ -143,7 +143,7 @@ def test_roles_that_start_together_create_one_table(create_database: Callable[..
 def test_permanent_error_exits_with_the_servers_message(postgresql_server: PostgresServer, change: tuple) -> None:
     url = change[1].join(postgresql_server.url.rsplit(change[0], 1))
     for flags in ((), ("--once-per", "1h")):
-        ended = run_cli("run", url, *flags, "--", "true")
+        ended = run_cli("run", url, "--name", "a", *flags, "--", "true")
         assert ended.returncode == 2 and '"missing" does not exist' in ended.stderr
 
 

@@ -99,7 +99,7 @@ def test_permanent_error_exits_with_status_2(
 ) -> None:
     client.config_set(*setting)
     for flags in ((), ("--once-per", "1h")):
-        ended = run_cli("run", f"redis://{server.hosts}{suffix}", *flags, "--", "true")
+        ended = run_cli("run", f"redis://{server.hosts}{suffix}", "--name", "a", *flags, "--", "true")
         assert ended.returncode == 2 and message in ended.stderr
 
 
@@ -118,7 +118,7 @@ def test_cluster_node_is_rejected(tmp_path: Path, program: str) -> None:
 
     with contextlib.contextmanager(started)(ClusterNode, tmp_path) as server:
         for flags in (("--timeout", "60s"), ("--once-per", "1h")):
-            ended = run_cli("run", f"redis://{server.hosts}", *flags, "--", "true")
+            ended = run_cli("run", f"redis://{server.hosts}", "--name", "a", *flags, "--", "true")
             assert ended.returncode == 2 and "Sentinel and Cluster" in ended.stderr
 
 

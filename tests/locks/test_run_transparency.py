@@ -162,5 +162,5 @@ def test_command_inherits_the_same(file_url: str, tmp_path: Path, environment: s
         output = subprocess.check_output(command, env=variables, preexec_fn=reset_signals)
         return [part for part in output.split(b"\0") if not part.startswith(b"ONELEADER_")]
 
-    found = observe(*cli_command("run", file_url, "--"))
+    found = observe(*cli_command("run", file_url, "--name", "a", "--"))
     assert found == observe("tini", "-s", "--") == observe("flock", str(tmp_path / "flock"))

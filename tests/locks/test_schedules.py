@@ -215,7 +215,7 @@ def test_each_tick_runs_once_and_not_before_its_slot(
 
 def test_run_counts_an_early_tick_for_the_next_slot(file_url: str, monkeypatch: pytest.MonkeyPatch) -> None:
     Clock(monkeypatch).time = datetime(2025, 1, 1, 0, 59, 55, tzinfo=UTC)
-    ended = run_cli("run", file_url, "--once-per", "1h", "--", "printenv", "ONELEADER_SLOT")
+    ended = run_cli("run", file_url, "--name", "a", "--once-per", "1h", "--", "printenv", "ONELEADER_SLOT")
     assert ended.stdout == "2025-01-01T01:00:00+00:00\n"
 
 
@@ -224,7 +224,19 @@ def test_run_without_tolerance_keeps_a_late_tick_in_its_slot(
     file_url: str, monkeypatch: pytest.MonkeyPatch, tolerance: str
 ) -> None:
     Clock(monkeypatch).time = datetime(2025, 1, 1, 23, 59, 59, tzinfo=UTC)
-    ended = run_cli("run", file_url, "--once-per", "day", "--tolerance", tolerance, "--", "printenv", "ONELEADER_SLOT")
+    ended = run_cli(
+        "run",
+        file_url,
+        "--name",
+        "a",
+        "--once-per",
+        "day",
+        "--tolerance",
+        tolerance,
+        "--",
+        "printenv",
+        "ONELEADER_SLOT",
+    )
     assert ended.stdout == "2025-01-01T00:00:00+00:00\n"
 
 

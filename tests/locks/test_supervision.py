@@ -103,7 +103,7 @@ def test_stopped_descendant_gets_the_grace_period(tmp_path: Path) -> None:
 
 
 def test_command_ends_with_the_lease_of_a_paused_supervisor(file_url: str) -> None:
-    with start_python(*RUN, file_url, "--ttl", "2s", "--", "sh", "-c", STUBBORN) as process:
+    with start_python(*RUN, file_url, "--name", "a", "--ttl", "2s", "--", "sh", "-c", STUBBORN) as process:
         pid = int(process.stdout.readline())
         process.send_signal(signal.SIGSTOP)
         assert eventually(lambda: not exists(pid))
@@ -115,7 +115,7 @@ def test_command_inherits_dispositions_mask_and_descriptors(file_url: str) -> No
         script = f"trap '' HUP INT USR1; echo open | env --block-signal=USR2 {command} 7<&0"
         return subprocess.check_output(["sh", "-c", script], env=ENVIRONMENT, text=True)
 
-    assert observe(sys.executable, *RUN, file_url, "--") == observe()
+    assert observe(sys.executable, *RUN, file_url, "--name", "a", "--") == observe()
 
 
 COUNT_INTERRUPTS = """
@@ -133,7 +133,19 @@ def test_command_has_the_terminal_and_gets_one_interrupt(file_url: str, sender: 
         return next(line for line in iter(terminal.readline, b"") if word in line).partition(word)[2].strip()
 
     primary, secondary = pty.openpty()
-    command = "setsid", "--ctty", "env", "--default-signal", sys.executable, *RUN, file_url, "--", sys.executable
+    command = (
+        "setsid",
+        "--ctty",
+        "env",
+        "--default-signal",
+        sys.executable,
+        *RUN,
+        file_url,
+        "--name",
+        "a",
+        "--",
+        sys.executable,
+    )
     streams = dict.fromkeys(("stdin", "stdout", "stderr"), secondary)
     with (
         subprocess.Popen((*command, "-c", COUNT_INTERRUPTS), env=ENVIRONMENT, **streams) as process,
@@ -150,7 +162,7 @@ def test_command_has_the_terminal_and_gets_one_interrupt(file_url: str, sender: 
 def test_exit_status_is_that_of_a_shell(file_url: str, tmp_path: Path, mode: int, text: str, status: int) -> None:
     (tmp_path / "script").write_text(text)
     (tmp_path / "script").chmod(mode)
-    assert run_cli("run", file_url, "--", "./script", cwd=tmp_path).returncode == status
+    assert run_cli("run", file_url, "--name", "a", "--", "./script", cwd=tmp_path).returncode == status
 
 
 @pytest.mark.parametrize("timeout", ["0", "50ms"])

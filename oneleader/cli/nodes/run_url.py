@@ -116,7 +116,7 @@ def _reject_unused_options(request: RunOptions) -> None:
 
 
 def _choose_name(request: RunOptions) -> str:
-    """Return the name of the lock or job. The default hashes the command line, whose arguments may be secret."""
+    """Return the name of the lock or job. Without one, exit and give the name that earlier releases derived."""
     if request.name is not None:
         return request.name
     if in_url := re.search(r"[?&]lock=([^&#]*)", request.config):
@@ -124,4 +124,7 @@ def _choose_name(request: RunOptions) -> str:
         return unquote(in_url[1] if is_libpq else in_url[1].replace("+", " "))
     program = "-".join(re.findall("[a-z0-9]+", Path(request.command[0]).name.lower())) or "command"
     digest = hashlib.sha256(b"\0".join(map(os.fsencode, request.command))).hexdigest()
-    return f"{program}-{digest[:12]}"
+    _fail(
+        "--name is required: give the lock or job the same name on every host. If this command has run without one, "
+        f"pass --name {program}-{digest[:12]} to keep its lock and claims"
+    )
