@@ -38,7 +38,6 @@ from oneleader.runtime.coordination.drivers.postgresql_cancel import AsyncCancel
 MIN_LIMIT_SECONDS = 2
 """The shortest `connect_timeout` of libpq."""
 KEEPALIVE_PROBES, MAX_KEEPALIVE_SECONDS = 3, 60
-TCP_USER_TIMEOUT_LIBPQ = 120000
 FULL_POOL_ADVICE = (
     "Above READ COMMITTED, or after a change of role or schema, a commit needs a second connection of the pooler. "
     "Make its pool larger than the number of jobs that run at once"
@@ -217,6 +216,7 @@ class _Completion:
         timeout = max(self._request.timeout, compute_call_timeout(self._request.ttl))
         self._seconds = max(MIN_LIMIT_SECONDS, math.ceil(timeout))
         # Only the kernel can notice that the host has gone during one of the job's own statements, which may take long.
+        # `tcp_user_timeout` would also cut off a healthy server that is not reading, as when a COPY waits for a lock.
         interval = min(math.ceil(self._seconds / (KEEPALIVE_PROBES + 1)), MAX_KEEPALIVE_SECONDS)
         limits = {
             "connect_timeout": self._seconds,
@@ -224,8 +224,6 @@ class _Completion:
             "keepalives_interval": interval,
             "keepalives_count": KEEPALIVE_PROBES,
         }
-        if psycopg.pq.version() >= TCP_USER_TIMEOUT_LIBPQ:
-            limits["tcp_user_timeout"] = convert_to_milliseconds(self._seconds)
         self.conninfo = psycopg.conninfo.make_conninfo("", **{**limits, **self.claims[-1].session.parameters})
 
     @property

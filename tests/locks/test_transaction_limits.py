@@ -78,6 +78,20 @@ def test_commit_may_take_longer_than_the_timeout(store: Store, name: str) -> Non
 
 
 @pytest.mark.parametrize("store", [STORES["postgresql"]], indirect=True)
+def test_job_may_wait_for_a_server_that_does_not_read_its_data(store: Store, name: str) -> None:
+    """While the server sleeps on the first row, the others fill the socket's buffers."""
+    with create_job(store.url, name, timeout=2) as claim:
+        claim.connection.execute(
+            "CREATE TEMPORARY TABLE copied (n int CHECK (n > 0 OR pg_sleep(6) IS NOT NULL), filler text)"
+        )
+        with claim.connection.cursor().copy("COPY copied FROM STDIN") as copy:
+            for number in range(20_000):
+                copy.write_row((number, "x" * 1000))
+    with create_job(store.url, name, TIMEOUT_SECONDS) as repeated:
+        assert repeated is None
+
+
+@pytest.mark.parametrize("store", [STORES["postgresql"]], indirect=True)
 def test_slow_commits_survive_renewals_that_wait_for_their_rows(store: Store, name: str) -> None:
     def commit_slowly(number: int) -> None:
         # Only a job with an ASCII name locks its row.
