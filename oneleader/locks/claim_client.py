@@ -17,7 +17,7 @@ from oneleader.locks.schedules import EPOCH, MILLISECOND, ZoneSlack
 from oneleader.locks.standing import Standing
 from oneleader.runtime.coordination.common.client import Backoff, Calls
 from oneleader.runtime.coordination.common.records import Record, Snapshot
-from oneleader.runtime.coordination.service import RejectedError, UnavailableError
+from oneleader.runtime.coordination.service import RejectedError, UnavailableError, UnusableStoreError
 
 log = logging.getLogger("oneleader")
 
@@ -25,6 +25,11 @@ MAX_CLOCK_LEAD_SECONDS = 60.0
 """How far in the store's future a slot may start."""
 RENEWALS_PER_TTL = 5
 MAX_POLL_INTERVAL_SECONDS = 1.0
+MAY_BE_FORGOTTEN = (
+    "the store started after this slot began, and is not known to keep claims across a restart, so the job may have "
+    "run already. Later slots are not affected. If the job may repeat, use the guarantee at-least-once. Otherwise, "
+    "make the store durable"
+)
 
 Change = Callable[[JobClaims, float], JobClaims | None]
 """Returns the new claims for the stored ones and the store's time, or None to leave them as they are."""
@@ -94,6 +99,8 @@ class ClaimClient(Keeper[int | SlotStatus]):
         self._token: int | None = None
         """The token of the claim that was written last, whether or not the store has acknowledged it."""
         self._is_bound = False
+        self._restarted_at: float | None = None
+        """`Snapshot.restarted_at` of the latest read."""
 
     @property
     def start_time(self) -> datetime:
@@ -138,10 +145,11 @@ class ClaimClient(Keeper[int | SlotStatus]):
                     return
 
     async def _try_claim(self) -> SlotStatus:
-        request, status = self.request, SlotStatus.FREE
+        request, status, seconds_early = self.request, SlotStatus.FREE, 0.0
 
         def claim(claims: JobClaims, now: float) -> JobClaims | None:
-            nonlocal status
+            nonlocal status, seconds_early
+            seconds_early = 0.0
             if (lead := request.slot / 1000 - now) > MAX_CLOCK_LEAD_SECONDS:
                 raise ClockSkewError(f"{request} starts in {lead:.0f} s on the store's clock. Check both clocks")
             if request.only_reads:
@@ -156,6 +164,12 @@ class ClaimClient(Keeper[int | SlotStatus]):
                 return claims.set_expiry(self.slot, self._token, now + request.ttl) or claims
             if status is not SlotStatus.FREE or self.is_stopped or request.only_reads:
                 return None
+            if request.final and self._restarted_at is not None:
+                # No claim is made before its slot begins, so a restart can have lost only those of earlier slots.
+                if request.slot / 1000 < self._restarted_at:
+                    raise UnusableStoreError(MAY_BE_FORGOTTEN)
+                if (seconds_early := max(lead, 0.0)) > 0:
+                    return None
             claimed = claims.raise_tokens(self._min_token - 1).claim(
                 self.slot, self._me, now, request.ttl, final=request.final, exclusive=request.exclusive
             )
@@ -163,6 +177,9 @@ class ClaimClient(Keeper[int | SlotStatus]):
             return claimed
 
         await self._update_with_retries(claim, until_stopped=True)
+        while seconds_early > 0:
+            await self._sleep(seconds_early)
+            await self._update_with_retries(claim, until_stopped=True)
         return status
 
     async def _give_back(self) -> None:
@@ -217,7 +234,7 @@ class ClaimClient(Keeper[int | SlotStatus]):
         while True:
             async with self._calls.turn():
                 snapshot = await self.record.read()
-                stored = snapshot.decode(JobClaims)
+                stored, self._restarted_at = snapshot.decode(JobClaims), snapshot.restarted_at
                 settled = await self._settle(stored)
                 changed = change(settled.raise_tokens(snapshot.min_token), snapshot.now)
                 if changed is None and settled is stored:

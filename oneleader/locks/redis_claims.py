@@ -7,8 +7,14 @@ from oneleader.runtime.coordination.drivers.redis_server import MICROSECONDS_PER
 from oneleader.runtime.coordination.service import UnavailableError
 
 KEY_PREFIX = "oneleader:job:"
-READ = "local time = redis.call('TIME') return {redis.call('GET', KEYS[1]) or '', time[1], time[2]}"
+READ = """
+local time = redis.call('TIME')
+return {redis.call('GET', KEYS[1]) or '', time[1], time[2], ARGV[1], ARGV[2]}
+"""
+# A server that has restarted since the record was read may have lost a write that came in between.
 SWAP = """
+local time, started_at = redis.call('TIME'), tonumber(ARGV[1])
+if ARGV[5] == '0' and tonumber(ARGV[4]) < started_at and started_at <= time[1] * 1000000 + time[2] then return 0 end
 local stored = redis.call('GET', KEYS[1]) or ''
 if stored ~= ARGV[2] then return 0 end
 redis.call('SET', KEYS[1], ARGV[3])
@@ -25,15 +31,19 @@ class RedisRecord:
 
     async def read(self) -> Snapshot:
         match await self._server.get().evaluate(READ, self._key):
-            case [str(text), str(seconds), str(microseconds)]:
+            case [str(text), str(seconds), str(microseconds), str(started_at), str(is_durable)]:
                 now = int(seconds) * MICROSECONDS_PER_SECOND + int(microseconds)
                 repair = f"delete the key {self._key!r} or, if it is not Oneleader's, add ?prefix= to the URL"
-                return Snapshot(text, now / MICROSECONDS_PER_SECOND, min_token=now, repair=repair)
+                restarted_at = None if int(is_durable) else int(started_at) / MICROSECONDS_PER_SECOND
+                return Snapshot(
+                    text, now / MICROSECONDS_PER_SECOND, min_token=now, repair=repair, restarted_at=restarted_at
+                )
             case other:
                 raise UnavailableError(f"unexpected reply from Redis: {other}")
 
     async def swap(self, expected: Snapshot, text: str) -> bool:
-        return await self._server.get().evaluate(SWAP, self._key, expected.text, text) == 1
+        read_at = round(expected.now * MICROSECONDS_PER_SECOND)
+        return await self._server.get().evaluate(SWAP, self._key, expected.text, text, read_at) == 1
 
     def disconnect(self) -> None:
         self._server.release()

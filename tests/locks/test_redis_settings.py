@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 import time
 from collections.abc import Callable, Iterator
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
@@ -14,8 +14,11 @@ import redis
 
 from bench.support.servers import RedisServer, Server
 from oneleader import Lock, LockLostError, Once, RejectedError
+from oneleader.locks.redis_claims import RedisRecord
 from oneleader.runtime.coordination.addresses import service_at
+from oneleader.runtime.coordination.drivers.redis_server import Endpoint
 from oneleader.runtime.coordination.redis import MAX_RENEWAL_INTERVAL_SECONDS, MIN_RESTART_WAIT_SECONDS, RedisLock
+from oneleader.runtime.transport.addresses import Address
 from tests.locks.stores_support import start_python
 from tests.runtime.coordination.servers import started
 from tests.runtime.coordination.worlds import answered, closing, granted_in_time
@@ -76,6 +79,35 @@ def test_every_form_of_the_url_reaches_the_same_lock(server: Server) -> None:
         ):
             with pytest.raises(TimeoutError, match="another client"), Lock(url, "a", timeout=0):
                 pytest.fail("two holders")
+
+
+def test_at_most_once_job_refuses_a_slot_that_a_restart_may_have_lost(server: Server) -> None:
+    def run(at: datetime, guarantee: str = "at-most-once") -> datetime | None:
+        job = Once(f"redis://{server.hosts}", "a", per="1s", at=at, guarantee=guarantee)
+        return job(lambda: datetime.now(UTC))()
+
+    forget_everything(server)
+    slot = datetime.now(UTC).replace(microsecond=0) + timedelta(seconds=2)
+    assert run(slot) >= slot
+    assert run(slot) is None
+    forget_everything(server)
+    with pytest.raises(RejectedError, match="may have run already"):
+        run(slot)
+    assert run(slot, "at-least-once") is not None
+    assert run(slot) is None
+    assert run(datetime.now(UTC) + timedelta(seconds=2)) is not None
+
+
+def test_claims_that_were_read_before_a_restart_are_read_again(server: Server) -> None:
+    async def scenario() -> None:
+        record = RedisRecord(Endpoint(Address("127.0.0.1", server.port)), "", "a")
+        stale = await record.read()
+        forget_everything(server)
+        assert not await answered(lambda: record.swap(stale, "claimed"))
+        assert await record.swap(await record.read(), "claimed")
+        record.disconnect()
+
+    asyncio.run(scenario())
 
 
 def test_job_tokens_rise_after_a_loss_of_data(server: Server, client: redis.Redis) -> None:

@@ -38,6 +38,8 @@ class Snapshot(NamedTuple):
     """A lower bound for a new token, from the clock of a store that may have lost the earlier ones."""
     repair: str = "delete it"
     """How to repair the record if it is damaged."""
+    restarted_at: float | None = None
+    """For a store that a restart can make lose writes, the Unix time at which it last started."""
 
     def decode(self, kind: type[ValueT]) -> ValueT:
         """Parse the record as JSON. An empty one gives the defaults. Raise `RejectedError` if it is damaged."""

@@ -34,10 +34,10 @@ EVICTS = (
     "or a `volatile-*` policy"
 )
 FORGETS = (
-    "Redis at %s may lose locks and claims when it restarts. No lock is then granted for one lease duration, and a "
-    "job may run again. To avoid this, run `CONFIG SET appendonly yes`, `CONFIG SET appendfsync always`, "
-    "`CONFIG SET no-appendfsync-on-rewrite no` and `CONFIG REWRITE`, and let the client run `CONFIG GET`. Do not just "
-    "restart Redis with `appendonly yes`, because it would discard its snapshot"
+    "Redis at %s may lose locks and claims when it restarts. No lock is then granted for one lease duration, and an "
+    "at-most-once job refuses the current slot. To avoid this, run `CONFIG SET appendonly yes`, "
+    "`CONFIG SET appendfsync always`, `CONFIG SET no-appendfsync-on-rewrite no` and `CONFIG REWRITE`, and let the "
+    "client run `CONFIG GET`. Do not just restart Redis with `appendonly yes`, because it would discard its snapshot"
 )
 PERMANENT_CODES = ("WRONGPASS", "NOAUTH", "NOPERM", "WRONGTYPE", "DENIED", "ERR")
 """The codes of the error replies that waiting does not cure, except for `TEMPORARY_ERROR`."""
