@@ -13,6 +13,7 @@ import asyncio
 import contextlib
 import inspect
 import logging
+import secrets
 import sqlite3
 import threading
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, MutableMapping
@@ -293,26 +294,55 @@ async def fenced_postgresql_async(connection: Any, resource: str, token: int) ->
 
 
 class TokenStore(Protocol):
-    """Storage for the highest fencing token of each resource."""
+    """Storage for the highest fencing token of each resource.
 
-    async def advance(self, resource: str, token: int) -> None:
-        """Record `token` before returning. Raise `Fenced` if a higher one has been seen."""
+    A request with a higher token reserves it until the service has answered. A reservation keeps lower tokens out like
+    a recorded token, and outlives a crash, because the request may have written.
+    """
+
+    async def reserve(self, resource: str, token: int, request: str) -> bool:
+        """Reserve `token` for the unique ID `request`. Return False, and do nothing, if it is already recorded.
+
+        Raises:
+            Fenced: A higher token is recorded or reserved.
+        """
+
+    async def settle(self, resource: str, token: int, request: str, *, is_accepted: bool) -> None:
+        """End the reservation of `request`, and record its token if the service has accepted it."""
 
 
 class MemoryTokens:
     """An in-memory token store. After a restart, a deposed leader can write until a newer one has written."""
 
     def __init__(self) -> None:
-        self._fences: dict[str, Fence] = {}
+        self._recorded: dict[str, int] = {}
+        self._reserved: dict[str, dict[str, int]] = {}
 
-    async def advance(self, resource: str, token: int) -> None:
-        self._fences.setdefault(resource, Fence(resource)).check(token)
+    async def reserve(self, resource: str, token: int, request: str) -> bool:
+        reserved = self._reserved.setdefault(resource, {})
+        if is_new := _check_token(resource, token, self._recorded.get(resource, 0), max(reserved.values(), default=0)):
+            reserved[request] = token
+        return is_new
+
+    async def settle(self, resource: str, token: int, request: str, *, is_accepted: bool) -> None:
+        del self._reserved[resource][request]
+        if is_accepted:
+            self._recorded[resource] = max(self._recorded.get(resource, 0), token)
+
+
+RESERVATIONS: Final = """
+CREATE TABLE IF NOT EXISTS fence_reservations (request text PRIMARY KEY, resource text NOT NULL, token bigint NOT NULL)
+"""
+READ_TOKENS: Final = """
+SELECT coalesce((SELECT token FROM fences WHERE resource = :resource), 0),
+    coalesce((SELECT max(token) FROM fence_reservations WHERE resource = :resource), 0)
+"""
 
 
 class SQLiteTokens:
     """A token store in a SQLite file, which survives power loss and can be shared by processes on one machine.
 
-    The file is written only when a higher token arrives.
+    The file is written only when a higher token arrives. Its methods may also raise `sqlite3.Error`.
     """
 
     def __init__(self, path: str | Path, busy_seconds: float = 5.0) -> None:
@@ -320,25 +350,50 @@ class SQLiteTokens:
         self._path = path
         self._busy_seconds = busy_seconds
 
-    async def advance(self, resource: str, token: int) -> None:
-        """Record `token` as `TokenStore.advance` does. May also raise `sqlite3.Error`."""
-        await asyncio.to_thread(self._advance, resource, token)
+    async def reserve(self, resource: str, token: int, request: str) -> bool:
+        return await asyncio.to_thread(self._reserve, resource, token, request)
 
-    def _advance(self, resource: str, token: int) -> None:
+    async def settle(self, resource: str, token: int, request: str, *, is_accepted: bool) -> None:
+        await asyncio.to_thread(self._settle, resource, token, request, is_accepted)
+
+    def _reserve(self, resource: str, token: int, request: str) -> bool:
+        row = {"resource": resource, "token": token, "request": request}
+        with self._connect() as connection:
+            if not _check_token(resource, token, *connection.execute(READ_TOKENS, row).fetchall()[0]):
+                return False
+            connection.execute("BEGIN IMMEDIATE")
+            _check_token(resource, token, *connection.execute(READ_TOKENS, row).fetchall()[0])
+            connection.execute("INSERT INTO fence_reservations VALUES (:request, :resource, :token)", row)
+            connection.execute("COMMIT")
+            return True
+
+    def _settle(self, resource: str, token: int, request: str, is_accepted: bool) -> None:
+        row = {"resource": resource, "token": token, "request": request}
+        with self._connect() as connection:
+            connection.execute("BEGIN IMMEDIATE")
+            if is_accepted:
+                connection.execute(SQLITE_INSERT, row)
+                connection.execute(SQLITE_UPDATE, row)
+                connection.execute("DELETE FROM fence_reservations WHERE resource = :resource AND token <= :token", row)
+            else:
+                connection.execute("DELETE FROM fence_reservations WHERE request = :request", row)
+            connection.execute("COMMIT")
+
+    @contextlib.contextmanager
+    def _connect(self) -> Iterator[sqlite3.Connection]:
+        """Yield a connection. A transaction that is left open is rolled back."""
         connection = sqlite3.connect(self._path, timeout=self._busy_seconds, isolation_level=None)
         with contextlib.closing(connection):
-            connection.execute("PRAGMA synchronous = EXTRA")
-            connection.execute("PRAGMA fullfsync = ON")
-            if _read_token_if_any(connection, resource) != token:
-                with fenced(connection, resource, token):
-                    pass
+            for statement in ("PRAGMA synchronous = EXTRA", "PRAGMA fullfsync = ON", TABLE, RESERVATIONS):
+                connection.execute(statement)
+            yield connection
 
 
-def _read_token_if_any(connection: sqlite3.Connection, resource: str) -> int | None:
-    if connection.execute("SELECT 1 FROM sqlite_master WHERE name = 'fences'").fetchone() is None:
-        return None
-    row = connection.execute(SQLITE_NEWEST, (resource,)).fetchone()
-    return None if row is None else int(row[0])
+def _check_token(resource: str, token: int, recorded: int, reserved: int) -> bool:
+    """Return whether `token` is above the recorded one. Raise `Fenced` if it is stale."""
+    if token < (newest := max(recorded, reserved)):
+        raise Fenced(resource, token, newest)
+    return token > recorded
 
 
 Scope = MutableMapping[str, Any]
@@ -354,14 +409,23 @@ READING: Final = frozenset({"GET", "HEAD", "OPTIONS", "TRACE"})
 # and 428 for a missing one. 409 would invite the client to resolve a conflict and retry, which a deposed leader must
 # never do.
 BAD_REQUEST, PRECONDITION_FAILED, PRECONDITION_REQUIRED = 400, 412, 428
+UNAUTHORIZED: Final = (401, 403)
+"""The statuses with which a service refuses the client itself, whose token therefore means nothing."""
 
 
 @dataclass
 class _InFlightRequests:
-    """The number of requests in flight for one resource, by fencing token."""
+    """The fencing tokens of the requests in flight for one resource, by the ID of the request."""
 
-    at_work: dict[int, int] = field(default_factory=dict)
-    one_is_done: asyncio.Event = field(default_factory=asyncio.Event)
+    at_work: dict[str, int] = field(default_factory=dict)
+    undecided: dict[str, int] = field(default_factory=dict)
+    """Those that may still either raise the fence or leave it as it is."""
+    changed: asyncio.Event = field(default_factory=asyncio.Event)
+
+    def mark_decided(self, request: str) -> None:
+        self.undecided.pop(request, None)
+        self.changed.set()
+        self.changed = asyncio.Event()
 
 
 class FencingMiddleware:
@@ -371,10 +435,13 @@ class FencingMiddleware:
     response body and in the log. WebSockets are rejected, because a token in the handshake says nothing about later
     messages.
 
-    A token is recorded in `store` before its request reaches the application. The request then waits until all requests
-    with lower tokens have finished, so that none of them writes late. This holds only within one process, and for
-    writes that are complete when the application returns. With several server processes or background work, also use
-    `fenced` around the write. The server must time out requests that hang, because a newer leader waits for them.
+    A request waits until all requests with lower tokens have finished, so that none of them writes late. This holds
+    only within one process, and for writes that are complete when the application returns. With several server
+    processes or background work, also use `fenced` around the write. The server must time out requests that hang,
+    because a newer leader waits for them.
+
+    A higher token is reserved in `store` before its request reaches the application, and new requests with lower tokens
+    wait for the answer. The token is then recorded, unless the status is 401 or 403.
 
     Args:
         application: The ASGI application to protect.
@@ -415,45 +482,53 @@ class FencingMiddleware:
         if token is None:
             await _reject(scope, send, BAD_REQUEST, f"Fencing-Token must be a single integer from 0 to {MAX_TOKEN}.")
             return
-        try:
-            async with self._admit(self._resource(scope), token):
-                await self._application(scope, receive, send)
-        except _StaleTokenError as rejection:
-            await _reject(scope, send, PRECONDITION_FAILED, str(rejection.fenced))
+        resource, request = self._resource(scope), secrets.token_hex(16)
+        async with self._take_turn(resource, token, request) as requests:
+            try:
+                is_reserved = await self._store.reserve(resource, token, request)
+            except Fenced as error:
+                requests.mark_decided(request)
+                await _reject(scope, send, PRECONDITION_FAILED, str(error))
+                return
+            if not is_reserved:
+                requests.mark_decided(request)
+
+            async def settle(*, is_accepted: bool) -> None:
+                if request in requests.undecided:
+                    try:
+                        await self._store.settle(resource, token, request, is_accepted=is_accepted)
+                    except Exception as error:  # The client must still learn what became of its write.
+                        log.error("the fencing token %d stays reserved: %s", token, error)
+                    requests.mark_decided(request)
+
+            async def settle_and_send(message: Message) -> None:
+                if message["type"] == "http.response.start":
+                    await settle(is_accepted=message["status"] not in UNAUTHORIZED)
+                await send(message)
+
+            try:
+                await self._application(scope, receive, settle_and_send)
+            finally:
+                await settle(is_accepted=True)  # Without an answer, the request may have written.
 
     @contextlib.asynccontextmanager
-    async def _admit(self, resource: str, token: int) -> AsyncIterator[None]:
-        """Admit a request once those with lower tokens have finished. Raise `_StaleTokenError` if it is stale."""
-        requests = self._in_flight.setdefault(resource, _InFlightRequests())
-        # Count the request before checking its token, so that a newer one that arrives in between waits for it.
-        requests.at_work[token] = requests.at_work.get(token, 0) + 1
+    async def _take_turn(self, resource: str, token: int, request: str) -> AsyncIterator[_InFlightRequests]:
+        """Wait until no higher token is undecided, and then until the requests with lower tokens have finished."""
+        while True:
+            requests = self._in_flight.setdefault(resource, _InFlightRequests())
+            if max(requests.undecided.values(), default=0) <= token:
+                break
+            await requests.changed.wait()
+        requests.at_work[request] = requests.undecided[request] = token
         try:
-            try:
-                await self._store.advance(resource, token)
-            except Fenced as error:
-                raise _StaleTokenError(error) from error
-            while min(requests.at_work) < token:
-                await requests.one_is_done.wait()
-            yield
+            while min(requests.at_work.values()) < token:
+                await requests.changed.wait()
+            yield requests
         finally:
-            self._finish_request(resource, requests, token)
-
-    def _finish_request(self, resource: str, requests: _InFlightRequests, token: int) -> None:
-        requests.at_work[token] -= 1
-        if requests.at_work[token] == 0:
-            del requests.at_work[token]
-        if not requests.at_work:
-            del self._in_flight[resource]
-        requests.one_is_done.set()
-        requests.one_is_done = asyncio.Event()
-
-
-class _StaleTokenError(Exception):
-    """Distinguishes the middleware's own rejection from a `Fenced` that the application raises."""
-
-    def __init__(self, refusal: Fenced) -> None:
-        super().__init__(str(refusal))
-        self.fenced = refusal
+            del requests.at_work[request]
+            if not requests.at_work:
+                del self._in_flight[resource]
+            requests.mark_decided(request)
 
 
 def token_of(value: bytes) -> int | None:

@@ -364,6 +364,7 @@ class Service:
 
     def __init__(self) -> None:
         self.written: list[str] = []
+        self.statuses: dict[str, int] = {}
         self.arrived: dict[str, asyncio.Event] = {}
         self.may_go_on: dict[str, asyncio.Event] = {}
 
@@ -376,7 +377,7 @@ class Service:
             self.arrived[token].set()
             await self.may_go_on[token].wait()
         self.written.append(token)
-        await send({"type": "http.response.start", "status": 204, "headers": []})
+        await send({"type": "http.response.start", "status": self.statuses.get(token, 204), "headers": []})
         await send({"type": "http.response.body", "body": b""})
 
 
@@ -483,17 +484,65 @@ def test_a_newer_request_waits_until_older_ones_are_done(tokens: TokenStore) -> 
         older = asyncio.create_task(request(guarded, "3"))
         await service.arrived["3"].wait()
         newer = asyncio.create_task(request(guarded, "5"))
-        with contextlib.suppress(Fenced):
-            while True:  # until the newer token has been seen
-                await tokens.advance("all", 4)
-                await asyncio.sleep(0)
-        assert (await request(guarded, "4"))[0] == 412
+        late = asyncio.create_task(request(guarded, "4"))
+        await asyncio.sleep(0)
         assert not newer.done()
         service.may_go_on["3"].set()
-        assert [await older, await newer] == [(204, "")] * 2
+        assert [(await task)[0] for task in (older, newer, late)] == [204, 204, 412]
 
     asyncio.run(scenario())
     assert service.written == ["3", "5"]
+
+
+@pytest.mark.parametrize(("status", "leader_gets"), [(401, 204), (403, 204), (404, 412), (500, 412)])
+def test_token_is_recorded_unless_its_client_is_refused(tokens: TokenStore, status: int, leader_gets: int) -> None:
+    service = Service()
+    service.statuses["1000"] = status
+    guarded = FencingMiddleware(service, tokens)
+
+    async def scenario() -> None:
+        await request(guarded, "41")
+        service.hold("1000")
+        stranger = asyncio.create_task(request(guarded, "1000"))
+        await service.arrived["1000"].wait()
+        leader = asyncio.create_task(request(guarded, "41"))
+        await asyncio.sleep(0)
+        service.may_go_on["1000"].set()
+        assert [(await task)[0] for task in (stranger, leader)] == [status, leader_gets]
+        assert [(await request(guarded, token))[0] for token in ("40", "41")] == [412, leader_gets]
+
+    asyncio.run(scenario())
+
+
+def test_refused_request_does_not_withdraw_the_same_token_of_another(tokens: TokenStore) -> None:
+    async def scenario() -> None:
+        assert [await tokens.reserve("all", 5, request) for request in ("leader", "stranger")] == [True, True]
+        await tokens.settle("all", 5, "stranger", is_accepted=False)
+        with pytest.raises(Fenced):
+            await tokens.reserve("all", 4, "deposed")
+
+    asyncio.run(scenario())
+
+
+def test_token_of_an_unanswered_request_survives_a_crash(tmp_path: Path) -> None:
+    service = Service()
+    crashing, restarted = (FencingMiddleware(service, SQLiteTokens(tmp_path / "tokens")) for _ in range(2))
+
+    async def scenario() -> None:
+        service.hold("5")
+        unanswered = asyncio.create_task(request(crashing, "5"))
+        await service.arrived["5"].wait()
+        assert (await request(restarted, "4"))[0] == 412
+        unanswered.cancel()
+
+    asyncio.run(scenario())
+
+
+def test_token_file_without_reservations_keeps_its_token(tmp_path: Path) -> None:
+    with contextlib.closing(sqlite3.connect(tmp_path / "tokens")) as connection, fenced(connection, "all", 5):
+        pass
+    guarded = FencingMiddleware(Service(), SQLiteTokens(tmp_path / "tokens"))
+    assert [asyncio.run(request(guarded, token))[0] for token in "45"] == [412, 204]
 
 
 def test_newer_request_does_not_wait_for_cancelled_one() -> None:

@@ -73,13 +73,14 @@ def create_fencing_proxy(service: Service, store: TokenStore, *, optional: bool,
     """
     proxy = _Proxy(service)
     unguarded = frozenset[str]() if reads_too else READING
-    fenced = FencingMiddleware(proxy, _NotifyingStore(store, proxy), unguarded=unguarded)
+    fenced = FencingMiddleware(proxy, store, unguarded=unguarded)
 
     async def application(scope: Scope, receive: Receive, send: Send) -> None:
         scope = _token_from_path(scope)
         is_exempt = optional and all(name != HEADER for name, _ in scope["headers"])
         try:
-            await (proxy if is_exempt else fenced)(scope, receive, send)
+            with proxy.announce(None if scope["method"] in unguarded else _find_token(scope)):
+                await (proxy if is_exempt else fenced)(scope, receive, send)
         except sqlite3.Error as problem:
             log.error("cannot read or store the highest fencing token: %s", problem)
             await _send_error(
@@ -104,16 +105,9 @@ def _token_from_path(scope: Scope) -> Scope:
     return {**scope, "raw_path": path or b"/", "headers": headers, "token_prefix": prefix}
 
 
-class _NotifyingStore:
-    """A token store that notifies the proxy of each accepted token."""
-
-    def __init__(self, store: TokenStore, proxy: _Proxy) -> None:
-        self._store = store
-        self._proxy = proxy
-
-    async def advance(self, resource: str, token: int) -> None:
-        await self._store.advance(resource, token)
-        self._proxy.observe_token(token)
+def _find_token(scope: Scope) -> int | None:
+    values = _get_header_values(scope["headers"], HEADER)
+    return token_of(values[0]) if len(values) == 1 else None
 
 
 class _Proxy:
@@ -127,26 +121,35 @@ class _Proxy:
         self._service = service
         secure = ssl.create_default_context() if service.scheme == b"https" else None
         self._pool = httpcore.AsyncConnectionPool(secure, max_connections=None, max_keepalive_connections=0)
-        self._newest = 0
+        self._announced: list[int] = []
+        """The tokens of the fenced requests that are waiting or being forwarded."""
         self._limits: dict[asyncio.Timeout, int] = {}
 
-    def observe_token(self, token: int) -> None:
-        self._newest = max(self._newest, token)
+    @contextlib.contextmanager
+    def announce(self, token: int | None) -> Iterator[None]:
+        """Give a deadline to the requests that one with `token` has to wait for."""
+        if token is None:
+            yield
+            return
+        self._announced.append(token)
         for limit, older in self._limits.items():
-            self._arm_deadline(limit, older)
+            self._arm_deadline(limit, older, token)
+        try:
+            yield
+        finally:
+            self._announced.remove(token)
 
-    def _arm_deadline(self, limit: asyncio.Timeout, token: int) -> None:
-        if token < self._newest and limit.when() is None:
+    def _arm_deadline(self, limit: asyncio.Timeout, token: int, newest: int) -> None:
+        if token < newest and limit.when() is None:
             limit.reschedule(asyncio.get_running_loop().time() + self._service.seconds)
 
     @contextlib.contextmanager
     def _track_request(self, limit: asyncio.Timeout, scope: Scope) -> Iterator[None]:
-        tokens = [token_of(value) for name, value in scope["headers"] if name == HEADER]
-        if not tokens or tokens[0] is None:
+        if (token := _find_token(scope)) is None:
             yield
             return
-        self._limits[limit] = tokens[0]
-        self._arm_deadline(limit, tokens[0])
+        self._limits[limit] = token
+        self._arm_deadline(limit, token, max(self._announced, default=0))
         try:
             yield
         finally:

@@ -115,7 +115,7 @@ def test_unreachable_or_invalid_upstream_returns_502(caplog: pytest.LogCaptureFi
 
 def test_token_store_failure_returns_503_without_forwarding() -> None:
     class Full:
-        async def advance(self, resource: str, token: int) -> None:
+        async def reserve(self, resource: str, token: int, request: str) -> bool:
             raise sqlite3.OperationalError("database or disk is full")
 
     async def work(behind: Behind, proxy: Application) -> None:

@@ -39,8 +39,10 @@ def use_sqlite(folder: Path) -> None:
         with Storage.open(folder / "state", Identity("raft", spec, "orders", {"node": 3}, Name("node", 0))) as storage:
             storage.store({"term": spec[0].encode()})
             assert storage.load() == {"term": spec[0].encode()}
-    for token in (1, 1, 2):
-        SQLiteTokens(folder / "fence")._advance("all", token)
+    tokens = SQLiteTokens(folder / "fence")
+    for token in (1, 1, 2, 3):
+        if tokens._reserve("all", token, "request"):
+            tokens._settle("all", token, "request", is_accepted=token < 3)
     connection = sqlite3.connect(folder / "fence")
     with pytest.raises(Fenced), fenced(connection, "all", 1):
         pass
