@@ -29,6 +29,9 @@ the previous report. `tick_time` must match the ensemble's. Use 0 for a standalo
 stopped renewing. A watchdog thread therefore ends the session if the client holds the lock or is next in line, and
 neither renews nor acquires within the time to live.
 
+**A silent server is left.** kazoo counts each request as a ping, so it never notices the silence while requests keep
+coming. The client therefore breaks the connection when it gives up a request after more than half of a call's time.
+
 **Failure modes:**
 
 - kazoo adds up to 0.4 s of jitter to each ping interval. Sessions shorter than 1 s were seen to expire spontaneously,
@@ -188,7 +191,7 @@ class ZooKeeperLock:
         if self._session is not None and self._session.has_ended():
             self._end_session()
         if self._session is None:
-            self._session = Session(self._create_client(time_to_live), self._signal_free)
+            self._session = Session(self._create_client(time_to_live), self._signal_free, self._calls.timeout / 3)
         if not await self._connection(self._session):
             raise UnavailableError("the session with ZooKeeper has ended")
         return self._session
@@ -305,8 +308,13 @@ class ZooKeeperLock:
                 answer.set_exception(result.exception)
 
         result.rawlink(lambda _: in_loop(loop, settle))
+        session, sent_at = self._session, loop.time()
         try:
             return await answer
+        except asyncio.CancelledError:
+            if session is not None and loop.time() - sent_at > self._calls.timeout / 2:
+                session.change_server()
+            raise
         except self._errors.NoNodeError:
             raise
         except (self._errors.KazooException, OSError) as error:

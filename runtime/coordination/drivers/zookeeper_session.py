@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import socket
 import ssl
 import threading
 import time
@@ -17,10 +18,10 @@ class Session:
     """One session, which starts with its kazoo client.
 
     kazoo reconnects automatically. If the session has expired by then, this object stays ended, even though kazoo
-    starts a new one.
+    starts a new one. If there are several servers, each first gets `connect_seconds` for a step of connecting.
     """
 
-    def __init__(self, client: Any, tell: Callable[[], None]) -> None:
+    def __init__(self, client: Any, tell: Callable[[], None], connect_seconds: float) -> None:
         self.client = client
         self.connected = asyncio.Event()
         """Also set when the session has ended, because there is nothing left to wait for."""
@@ -31,7 +32,11 @@ class Session:
         self._number: int | None = None
         self._negotiated: float | None = None
         self._ended = False
+        self._attempts = 0
+        """The attempts to connect since the last one that succeeded."""
         self._capture_timeout()
+        if len(client.hosts) > 1:
+            self._limit_attempts(connect_seconds)
         client.add_listener(self._handle_state_change)
         client.start_async()
 
@@ -52,6 +57,12 @@ class Session:
         self.watchdog.wind(self.get_timeout_seconds())
         in_loop(self._loop, self._tell)
 
+    def change_server(self) -> None:
+        """Break the connection, so that kazoo moves the session to the next server."""
+        if self.client.connected and (connection := self.client._connection._socket) is not None:
+            with suppress(OSError):
+                socket.socket.shutdown(connection, socket.SHUT_RDWR)  # below TLS, which kazoo's thread is using
+
     def end(self) -> None:
         """Close the session. This blocks, so call it from a thread.
 
@@ -71,7 +82,7 @@ class Session:
     def _handle_state_change(self, state: str) -> None:
         """Handle a change of the connection state in kazoo's thread."""
         if state == "CONNECTED":
-            number = self.client.client_id[0]
+            self._attempts, number = 0, self.client.client_id[0]
             if self._number is None:
                 self._number = number
             if number != self._number:
@@ -97,6 +108,26 @@ class Session:
             return answer
 
         connection._invoke = intercept
+
+    def _limit_attempts(self, seconds: float) -> None:
+        """Shorten kazoo's wait for a silent server, which can take a whole session timeout.
+
+        The limit grows with each round, because all servers may just be slow.
+        """
+        handler, connection = self.client.handler, self.client._connection
+        create_connection, invoke = handler.create_connection, connection._invoke
+        limit = seconds
+
+        def connect_briefly(*, timeout: float, **named: Any) -> Any:
+            nonlocal limit
+            limit = seconds * (1 + self._attempts // len(self.client.hosts))
+            self._attempts += 1
+            return create_connection(timeout=min(timeout, limit), **named)
+
+        def invoke_briefly(timeout: float, *arguments: Any, **named: Any) -> Any:
+            return invoke(timeout if self.client.connected else min(timeout, limit), *arguments, **named)
+
+        handler.create_connection, connection._invoke = connect_briefly, invoke_briefly
 
 
 def create_tls_handler(tls: ssl.SSLContext | None, why: Callable[[str], None]) -> Any:

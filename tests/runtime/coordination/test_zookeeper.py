@@ -154,6 +154,26 @@ async def test_expired_session_is_replaced(zookeeper_server: Server) -> None:
             assert await answered(lambda: cut_off.renew(first.token)) is None
 
 
+async def test_session_moves_away_from_a_silent_server(zookeeper_server: Server) -> None:
+    async with proxy_to(zookeeper_server.port) as first, proxy_to(zookeeper_server.port) as second:
+        hosts = f"127.0.0.1:{first.port},127.0.0.1:{second.port}"
+        async with closing(one := ZooKeeperLock(hosts, "/own/silent", tick_time=0.0, timeout=1.0)):
+            second.cut()
+            grant = await granted_in_time(one, 60)
+            second.heal()
+            first.cut()
+            assert await answered(lambda: one.renew(grant.token)) == 60
+
+
+async def test_first_call_gets_past_a_silent_server(zookeeper_server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("random.shuffle", lambda _: None)  # so that kazoo tries the silent one first
+    async with proxy_to(zookeeper_server.port) as silent:
+        silent.cut()
+        hosts = f"127.0.0.1:{silent.port},{zookeeper_server.hosts}"
+        async with closing(one := ZooKeeperLock(hosts, "/own/first", tick_time=0.0, timeout=9.0)):
+            await granted(one, 60)
+
+
 async def test_znode_of_previous_session_is_not_reused(zookeeper_server: Server) -> None:
     """It is there for a while after the client has dropped the session, and nothing keeps it alive any more."""
     async with proxy_to(zookeeper_server.port) as proxy:
