@@ -212,8 +212,13 @@ class LeaseClient(Keeper[int]):
             was_refused = replica.counts.received["refused"] > 0
             is_due = time.monotonic() >= deadline or (self._timeout == 0 and was_refused)
             gives_up = is_due and not self._is_taking_over()
+            kind = RejectedError if self._timeout is None else RejectedWithinTimeoutError
+            if (granted := self._transport.short_grant_seconds) is not None:
+                raise kind(
+                    f"cannot use the lock {self._name!r}: the service grants only {granted:g} s of the ttl of "
+                    f"{self._ttl:g} s; lower the ttl, or raise the service's limit"
+                )
             if isinstance(self._failure, RejectedError) and (self._is_failure_permanent or gives_up):
-                kind = RejectedError if self._timeout is None else RejectedWithinTimeoutError
                 raise kind(f"cannot use the lock {self._name!r}: {self._failure}")
             if gives_up:
                 reason = "another client holds it" if was_refused else "no usable reply from the lock service"

@@ -95,6 +95,8 @@ class CoordinationTransport:
         self._rests_until = 0.0
         self.has_found_lock_free = False
         """Whether the service granted the last request for the lock. After a refusal or a failure, it may be taken."""
+        self.short_grant_seconds: float | None = None
+        """The duration of the last grant, if it was too short to use."""
         self._answered: bool | None = None
         self._logged_failures: set[str] = set()
         self._is_busy = False
@@ -280,6 +282,7 @@ class CoordinationTransport:
         if not 0 <= grant.token <= MAX_TOKEN:
             raise UnavailableError(f"the granted fencing token {grant.token} is out of range")
         enough = self._is_long_enough(grant.time_to_live)
+        self.short_grant_seconds = None if enough else grant.time_to_live
         if not enough and request != self._granted:
             # The release triggers a `freed` hint, which would make the client ask again at once.
             self._rests_until = max(self._rests_until, time.monotonic() + min(RETRY_SECONDS, self._time_to_live))

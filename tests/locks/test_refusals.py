@@ -13,7 +13,7 @@ from oneleader import Lock, Once, RejectedError, UnavailableError
 from oneleader.locks import standing
 from oneleader.locks.claim_client import ClaimClient, ClaimRequest
 from oneleader.locks.standing import Standing
-from oneleader.runtime.coordination.common.records import Snapshot
+from oneleader.runtime.coordination.common.records import RecordLock, Snapshot
 from oneleader.runtime.coordination.file import FileRecord
 from oneleader.runtime.coordination.service import AmbiguousRejectionError, UnusableStoreError
 from tests.runtime.coordination.standins.http import Fate, Said
@@ -108,3 +108,15 @@ def test_attempt_ends_when_a_holder_with_a_wrong_clock_renews(standin: Kubernete
     standin.fate = renew
     with pytest.raises(TimeoutError), Lock(f"kubernetes://127.0.0.1:{standin.port}/default", "reports", timeout=0):
         pass
+
+
+@pytest.mark.parametrize("timeout", [None, TIMEOUT_SECONDS])
+def test_ttl_that_the_service_does_not_grant_is_rejected(
+    file_url: str, monkeypatch: pytest.MonkeyPatch, timeout: float | None
+) -> None:
+    acquire = RecordLock.acquire
+    monkeypatch.setattr(RecordLock, "acquire", lambda service, ttl: acquire(service, min(ttl, 39)))
+    with pytest.raises(RejectedError, match="only 39 s"), Lock(file_url, "a", ttl=40, timeout=timeout):
+        pytest.fail("used a short lease")
+    with Lock(file_url, "a", ttl=39, timeout=0) as lease:
+        assert lease.held()
