@@ -25,7 +25,8 @@ unique but not monotonic. A store that is restored from an older backup resumes 
   the key then finds no quorum. For the case in between, a new leader extends every lease by an election timeout.
 - Releases before 3.4.31 and 3.5.13 can revoke live leases, based on the clock of a former leader that was paused
   (https://github.com/etcd-io/etcd/issues/15247). The lock is then lost early, and another client may take it while this
-  one still considers itself the holder. Only the token tells them apart. The client warns about such releases.
+  one still considers itself the holder. Only the token tells them apart. The client refuses a cluster of several
+  members that runs such a release.
 - A learner rejects every request, so the next endpoint is tried. An authentication token expires with time, or when
   users or roles change, and a new one is then requested.
 - The JSON gateway is on the members' client port, or on that of `--listen-client-http-urls` if that is set.
@@ -37,7 +38,6 @@ from __future__ import annotations
 
 import asyncio
 import base64
-import logging
 import math
 import re
 import secrets
@@ -49,7 +49,7 @@ import msgspec
 
 from oneleader.runtime.coordination.common.client import WATCH_RESTART_SECONDS, Calls, validate_time_to_live
 from oneleader.runtime.coordination.common.http import Endpoints, Reply, is_busy, read_json, with_repeat
-from oneleader.runtime.coordination.service import Grant, RejectedError, UnavailableError
+from oneleader.runtime.coordination.service import Grant, RejectedError, UnavailableError, UnusableStoreError
 from oneleader.runtime.coordination.urls import suggest_leading_slash
 
 INVALID, NOT_FOUND, PERMISSION_DENIED, UNAUTHENTICATED = 3, 5, 7, 16
@@ -61,9 +61,8 @@ ATTEMPTS = 3
 RELEASE = re.compile(rb'"etcdserver": ?"3\.([45])\.(\d+)')
 FIRST_FIXED_PATCH = {b"4": 31, b"5": 13}
 REVOKES_EARLY = (
-    "this release of etcd can take the lock from a client that renews it, after %s elects a new leader. Two clients "
-    "may then briefly consider themselves the holder, and only the fencing token tells them apart. Upgrade to 3.4.31, "
-    "3.5.13 or later"
+    "this release of etcd can take the lock from a client that renews it, after its cluster of {} members elects a new "
+    "leader, which gives two holders. Upgrade to 3.4.31, 3.5.13 or later"
 )
 GATEWAY_DISABLED = (
     "etcd's JSON gateway is not enabled at this address (status 404 for /v3/). Set `enable-grpc-gateway: true` in "
@@ -73,8 +72,6 @@ COMMON_NAME_REJECTED = (
     "etcd's JSON gateway rejects client certificates with a Common Name (CN) when authentication is enabled. Use a "
     "certificate whose subject has no CN, and log in with ?user=NAME&password-file=FILE"
 )
-
-log = logging.getLogger("oneleader")
 
 
 class _Key(msgspec.Struct):
@@ -167,7 +164,7 @@ class EtcdLock:
         self._session_token: str | None = None
         self._lease: int | None = None
         self._lease_ttl = 0
-        self._warned = False
+        self._is_release_checked = False
         self._granted, self._released = -1, -1
         """The last token granted and the last one released. A released grant is never returned again."""
 
@@ -175,7 +172,7 @@ class EtcdLock:
         seconds = max(1, math.ceil(validate_time_to_live(time_to_live)))
         async with self._calls.turn():
             held = await self._read_key()
-            await self._warn_about_early_revocation()
+            await self._reject_early_revocation()
             if held is not None and held.value != self._me:
                 return None
             if held is not None and held.create_revision == self._released:
@@ -299,20 +296,16 @@ class EtcdLock:
             return
         raise UnavailableError("the watch ended unexpectedly")
 
-    async def _warn_about_early_revocation(self) -> None:
-        """Warn once if a former etcd leader can revoke live leases, which requires more than one member."""
-        if self._warned:
+    async def _reject_early_revocation(self) -> None:
+        """Raise `UnusableStoreError` if a former etcd leader can revoke live leases, which takes several members."""
+        if self._is_release_checked:
             return
         version = await self._servers.ask("GET", "/version", unable=is_busy)
         if version.status == 200 and _revokes_early(version.body):
-            try:
-                members = (await self._ask("/v3/cluster/member/list", {})).read(_Members).members
-            except UnavailableError:
-                log.warning(REVOKES_EARLY, "a cluster of several members (the member list could not be read)")
-            else:
-                if len(members) > 1:
-                    log.warning(REVOKES_EARLY, f"its cluster of {len(members)} members")
-        self._warned = True
+            members = (await self._ask("/v3/cluster/member/list", {})).read(_Members).members
+            if len(members) > 1:
+                raise UnusableStoreError(REVOKES_EARLY.format(len(members)))
+        self._is_release_checked = True
 
     async def _ask(self, path: str, body: Mapping[str, object], *, but: int | None = None) -> Reply:
         """Send an authenticated request. Raise `UnavailableError` for an error reply, unless its code is `but`."""

@@ -12,10 +12,11 @@ from pathlib import Path
 import pytest
 
 from bench.support.servers import EtcdServer, Server, SlowEtcdServer, TlsEtcdServer
+from oneleader.runtime.coordination import etcd
 from oneleader.runtime.coordination.addresses import service_at
 from oneleader.runtime.coordination.common.tls import context_for
 from oneleader.runtime.coordination.etcd import EtcdLock
-from oneleader.runtime.coordination.service import Grant, UnavailableError
+from oneleader.runtime.coordination.service import Grant, RejectedError, UnavailableError
 from oneleader.runtime.transport.tls import TlsFiles
 from tests.runtime.coordination.servers import EtcdCluster, ask, started, with_users
 from tests.runtime.coordination.standins.http import Asked, Said, Standin
@@ -127,8 +128,9 @@ async def test_lock_works_with_authentication(own_etcd: Server) -> None:
 
 @pytest.mark.external("etcd")
 async def test_lock_survives_etcd_leader_failure_and_user_changes(
-    tmp_path: Path, caplog: pytest.LogCaptureFixture
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr(etcd, "_revokes_early", lambda _: False)  # Debian's release is refused, but nothing pauses it.
     password = tmp_path / "password"
     password.write_text("geheim\n")
     cluster = EtcdCluster(tmp_path)
@@ -155,25 +157,31 @@ async def test_lock_survives_etcd_leader_failure_and_user_changes(
             assert (await granted_in_time(other, 60)).token > grant.token
     finally:
         cluster.kill()
-    assert caplog.text.count("Upgrade to 3.4.31, 3.5.13 or later") in (0, 2), "each client says it once"
 
 
 @pytest.mark.parametrize(
-    ("release", "warned"), [("3.4.30", 1), ("3.4.31", 0), ("3.5.12", 1), ("3.5.13", 0), ("3.6.0", 0)]
+    ("release", "count", "is_refused"),
+    [
+        ("3.4.30", 3, True),
+        ("3.4.30", 1, False),
+        ("3.4.31", 3, False),
+        ("3.5.12", 2, True),
+        ("3.5.13", 3, False),
+        ("3.6.0", 3, False),
+    ],
 )
-async def test_etcd_version_that_revokes_leases_early_logs_warning(
-    release: str, warned: int, etcd_server: Server, caplog: pytest.LogCaptureFixture
+async def test_cluster_that_revokes_leases_early_is_refused(
+    release: str, count: int, is_refused: bool, etcd_server: Server
 ) -> None:
     """A stand-in says which release it is, and how many members there are, and hands the rest to the real one."""
-    members = {"members": [{"ID": "1"}, {"ID": "2"}, {"ID": "3"}]}
+    members = {"members": [{"ID": str(number)} for number in range(count)]}
     async with before(
         etcd_server, {"/version": Said(200, {"etcdserver": release}), MEMBERS: Said(200, members)}
     ) as port:
         lock = EtcdLock([url(port)], f"release {release}")
         async with closing(lock):
-            await answered(lambda: granted(lock, 60))
-            await answered(lambda: granted(lock, 60))
-    assert caplog.text.count("this release of etcd can take the lock") == warned
+            with pytest.raises(RejectedError, match="Upgrade") if is_refused else contextlib.nullcontext():
+                await granted(lock, 60)
 
 
 async def test_learner_endpoint_is_skipped(etcd_server: Server) -> None:
