@@ -144,7 +144,7 @@ def service_at(
     """Return a client for one lock of the service at a URL. It connects on first use.
 
     Args:
-        text: The URL, such as `redis://127.0.0.1/0`. Without `lock` or `?lock=NAME`, its path names the lock.
+        text: The URL, such as `etcd://127.0.0.1:2379`. Without `lock` or `?lock=NAME`, its path names the lock.
         client: The name under which others see this client, where the service shows one.
         timeout: The time limit of each call, in seconds.
         tls: The CAs to trust and an optional client certificate. Passing them turns TLS on.

@@ -149,13 +149,6 @@ def find_ambiguities(text: str) -> list[str]:
     if url.lock is not None:
         return []
     same_lock = f'coordination = "{replace(url, path="").format()}" and {format_lock_setting(url.path)}'
-    if url.scheme == "redis" and _DATABASE.fullmatch(url.path):
-        warning = (
-            f"coordination: /{url.path} is the name of the lock (in database 0), not a Redis database, so every "
-            f"service with this URL shares one lock. To use another lock, {_SET_LOCK} and restart all clients "
-            f"together. To keep this lock, set {same_lock}"
-        )
-        return [warning]
     if url.scheme == "etcd" and unquote(urlsplit(text).path).startswith("//"):
         cause = (
             "the path is not percent-decoded" if unquote(url.path).startswith("/") else "leading slashes are dropped"
@@ -233,7 +226,7 @@ def _parse(parts: SplitResult, lock: str | None, *, is_jdbc: bool) -> LockUrl:
     if password is not None and "password-file" in options:
         raise CoordinationUrlError("the URL has both a password and password-file; remove one of them")
     if parts.scheme not in POSTGRESQL:
-        hosts = tuple(_add_port(host, parts.scheme, lock, path) for host in hosts)
+        hosts = tuple(_add_port(host, parts.scheme, lock) for host in hosts)
     return LockUrl(parts.scheme, hosts, path, lock, options, password)
 
 
@@ -299,6 +292,11 @@ def _reject_without_lock(scheme: str, path: str, has_credentials: bool, options:
         raise CoordinationUrlError(f"rediss:// and ?db= need a separate lock name; {_SET_LOCK}")
     if has_credentials or "password" in options:
         raise CoordinationUrlError(f"a URL with credentials needs a separate lock name; {_SET_LOCK}")
+    if scheme == "redis" and _DATABASE.fullmatch(path):  # Every service with this URL would share one lock.
+        raise CoordinationUrlError(
+            f"the lock has no name; {_SET_LOCK} to use database {path}. If clients already use this URL, keep their "
+            f"lock by removing /{path} and setting {format_lock_setting(path)}"
+        )
 
 
 def _check_lock_and_path(scheme: str, lock: str, path: str, options: Mapping[str, str]) -> None:
@@ -353,15 +351,10 @@ def _add_credentials(scheme: str, credentials: str, options: dict[str, str]) -> 
         raise CoordinationUrlError("the URL has a user but no password; write USER:PASSWORD@HOST or :PASSWORD@HOST")
 
 
-def _add_port(host: str, scheme: str, lock: str | None, path: str) -> str:
+def _add_port(host: str, scheme: str, lock: str | None) -> str:
     """Return a validated `HOST:PORT`."""
     default_port = SCHEMES[scheme].default_port
     if default_port is not None and (":" not in host or host.endswith("]")):
-        if lock is None and scheme in _REDIS and _DATABASE.fullmatch(path):
-            # Adding a port would be accepted, and would turn the database number into the name of a shared lock.
-            raise CoordinationUrlError(
-                f"the lock has no name; {_SET_LOCK} to use database {path} on port {default_port}"
-            )
         if lock is None:
             raise CoordinationUrlError(f"there is no port in {_quote(host)}; add :{default_port}, or {_SET_LOCK}")
         host = f"{host}:{default_port}"

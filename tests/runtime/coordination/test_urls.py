@@ -55,7 +55,7 @@ def test_every_scheme_has_a_back_end() -> None:
         ("consul://localhost", "locks/orders", "localhost:8500", "locks/orders", 0),
         ("hosted://one:1,two:2", "orders", "one:1,two:2", "orders", 0),
         # Without a lock name, the keys are those of release 0.1.0.
-        ("redis://cache:6379/4", None, "cache:6379", "4", 0),
+        ("redis://cache:6379", "4", "cache:6379", "4", 0),
         ("redis://cache:6379/4/orders/", None, "cache:6379", "4/orders", 0),
         ("etcd://one:1//locks/orders", None, "one:1", "locks/orders", 0),
         ("etcd://one:1/%2Flocks/a@b", None, "one:1", "%2Flocks/a@b", 0),
@@ -92,11 +92,12 @@ def test_credentials_and_lock_name_survive_normalization(user: str, password: st
         ("kubernetes://api/shop/orders", "orders", "invalid namespace 'shop/orders'"),
         ("kubernetes://api/shop", "My_Orders", "invalid Lease name"),
         ("hosted://one", "orders", "the port is missing"),
-        ("redis://cache/0", None, 'the lock has no name; set lock = "NAME" to use database 0 on port 6379$'),
+        ("redis://cache/0", None, r'the lock has no name; set lock = "NAME" to use database 0\.'),
         ("redis://cache/orders", None, "there is no port.*add :6379.*set lock ="),
         ("redis://cache:6379", None, "set lock ="),
         ("rediss://cache:6379/0", None, "set lock ="),
         ("redis://cache:6379/orders?db=1", None, "set lock ="),
+        ("redis://cache:6379/12/?user=me&password-file=x", None, 'no name.* setting lock = "12"'),
         ("redis://:secret@cache", "orders", "would be sent unencrypted"),
         ("etcd://:secret@localhost", "orders", "needs a user and a password"),
     ],
@@ -138,8 +139,6 @@ def test_errors_omit_the_password(url: str, lock: str | None) -> None:
 @pytest.mark.parametrize(
     ("url", "lock", "warnings"),
     [
-        ("redis://cache:6379/0", None, 1),
-        ("redis://cache:6379/12/?user=me&password-file=x", None, 1),
         ("etcd://one:1//locks/orders", None, 1),
         ("redis://cache:6379/orders", None, 0),
         ("redis://cache:6379/0", "orders", 0),
@@ -155,7 +154,7 @@ def test_ambiguous_url_gets_a_warning(url: str, lock: str | None, warnings: int)
 @pytest.mark.parametrize(
     "url",
     [
-        "redis://cache:6379/0?user=orders&password-file=/run/a%26b",
+        "etcd://one:1//orders?user=orders&password-file=/run/a%26b",
         'etcd://one:1,two:2//locks/"a"?user=orders&password-file=pw',
         "etcd://one:1/%2Flocks/orders",
     ],
@@ -183,7 +182,7 @@ def test_lock_requires_coordination() -> None:
 @pytest.mark.parametrize(
     ("url", "lock", "status", "levels"),
     [
-        ("redis://127.0.0.1:1/0", None, 0, ["WARNING"]),
+        ("redis://127.0.0.1:1/0", None, 2, ["CRITICAL"]),
         ("redis://:hunter2@127.0.0.1:1/0", "orders", 0, []),
         ("redis://:hunter2@127.0.0.1:1/0?lock=orders", None, 0, []),
         ("redis://:hunter2@127.0.0.1:1/0", None, 2, ["CRITICAL"]),
