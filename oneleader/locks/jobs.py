@@ -104,7 +104,7 @@ class Once:
         ttl: How long an unfinished claim outlives a caller that has crashed.
         timeout: How long to keep retrying while the store is unreachable.
         tls: The CAs to trust, and an optional client certificate.
-        insecure: Allow a Redis password to be sent to another machine without TLS.
+        insecure: Allow a password to be sent to another machine without TLS.
 
     Raises:
         ValueError: An argument is invalid, or the service cannot store claims.

@@ -5,11 +5,14 @@ from __future__ import annotations
 import contextlib
 import functools
 import math
+import os
+import re
 import ssl
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Self
+from urllib.parse import unquote
 
 from oneleader.runtime.coordination.common.tls import context_for, get_redis_context
 from oneleader.runtime.coordination.drivers.redis_server import Endpoint
@@ -19,7 +22,7 @@ from oneleader.runtime.coordination.urls import CoordinationUrlError, LockUrl, p
 from oneleader.runtime.transport.addresses import is_loopback, parse_address
 from oneleader.runtime.transport.tls import TlsFiles, TlsFilesError
 
-__all__ = ["CoordinationUrlError", "service_at"]
+__all__ = ["CoordinationUrlError", "is_local_host", "service_at"]
 
 _parse_address_cached = functools.lru_cache(maxsize=64)(parse_address)
 MAX_SECRET_CHARACTERS = 1_000_000
@@ -67,7 +70,24 @@ class ClientSettings:
             if repeated := [name for name in ("sslmode", *files) if name in options]:
                 raise CoordinationUrlError(f"both ?{repeated[0]}= and [tls] configure TLS; remove one of them")
             options |= {"sslmode": "verify-full", **{name: str(path) for name, path in files.items() if path}}
+        elif not self.insecure and self._may_expose_libpq_password():
+            options["sslmode"] = "require"
         return replace(self.parsed_url, options=options).format_for_libpq()
+
+    def _may_expose_libpq_password(self) -> bool:
+        """Return whether libpq has a password and a remote host, and nothing keeps it from its default `prefer`."""
+
+        def read(name: str) -> str:
+            return self.options.get(name) or os.environ.get(f"PG{name.upper()}", "")
+
+        if read("sslmode") or read("requiressl") or read("service") or read("sslrootcert") == "system":
+            return False
+        has_password = self.password or read("password") or read("passfile")
+        if not has_password and not os.path.exists(os.path.expanduser("~/.pgpass")):  # noqa: PTH110, PTH111 (pathlib raises without a readable home)
+            return False
+        in_url = ",".join(unquote(re.sub(r":[0-9]+$", "", host)).strip("[]") for host in self.hosts)
+        hosts = read("hostaddr") or self.options.get("host") or in_url or read("host")
+        return any(host and host[0] not in "/@" and not is_local_host(host) for host in hosts.split(","))
 
     def redis_endpoint(self) -> Endpoint:
         """Return the server and the login of a Redis URL."""
@@ -81,7 +101,7 @@ class ClientSettings:
 
     def is_local(self) -> bool:
         """Return whether all hosts are local, so that nothing sent leaves this machine."""
-        return all(_is_here(parse_address(host).host) for host in self.hosts)
+        return all(is_local_host(parse_address(host).host) for host in self.hosts)
 
     def host(self) -> str:
         if len(self.hosts) != 1:
@@ -164,7 +184,8 @@ def service_at(
         raise CoordinationUrlError(f"coordination: {problem}") from None
 
 
-def _is_here(host: str) -> bool:
+def is_local_host(host: str) -> bool:
+    """Return whether `host` is `localhost` or a loopback address. No name is resolved."""
     if host.lower() == "localhost":
         return True
     with contextlib.suppress(ValueError):  # a host name, not an IP address

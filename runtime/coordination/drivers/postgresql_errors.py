@@ -45,6 +45,8 @@ _CONTEXT = re.compile(
 def convert_error(error: psycopg.Error, login_state: str | None = None) -> UnavailableError:
     """Return `error` with the server's message, as a `RejectedError` if a retry would fail in the same way."""
     message = error.diag.message_primary or " ".join(str(error).split())
+    if "server does not support SSL" in message:
+        message += "; turn TLS on at the server, or add ?sslmode=prefer to the URL if the network is trusted"
     state = error.sqlstate or login_state
     if state is None or login_state == POOLER_STATE:
         causes = _list_causes(str(error))

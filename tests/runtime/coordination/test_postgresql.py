@@ -14,7 +14,7 @@ from oneleader.runtime.coordination.addresses import ClientSettings, Coordinatio
 from oneleader.runtime.coordination.common.sharing import wait_for_event
 from oneleader.runtime.coordination.drivers.postgresql_session import Database
 from oneleader.runtime.coordination.postgresql import PostgresLock
-from oneleader.runtime.coordination.service import UnavailableError
+from oneleader.runtime.coordination.service import RejectedError, UnavailableError
 from oneleader.runtime.coordination.urls import parse_lock_url, redact
 from oneleader.runtime.transport.tls import TlsFiles
 from tests.runtime.coordination.worlds import closing, granted
@@ -65,6 +65,54 @@ def test_tls_files_turn_on_verification() -> None:
     tls = TlsFiles(None, None, Path("/ca.pem"))
     url = ClientSettings.from_url(parse_lock_url("postgresql://db", "a"), "test", 1, tls, False).libpq_url()
     assert conninfo_to_dict(url) == {"host": "db", "sslmode": "verify-full", "sslrootcert": "/ca.pem"}
+
+
+@pytest.mark.parametrize(
+    ("url", "environment", "insecure", "sslmode"),
+    [
+        ("postgresql://app:pw@db/orders", {}, False, "require"),
+        ("postgresql://app:pw@localhost,db:5433/orders", {}, False, "require"),
+        ("postgresql://app:pw@localhost/orders?hostaddr=192.0.2.1", {}, False, "require"),
+        ("postgresql://app:pw@/orders?host=db", {}, False, "require"),
+        ("postgresql://", {"PGHOST": "db", "PGPASSWORD": "pw"}, False, "require"),
+        ("postgresql://db/orders?passfile=/run/pw", {}, False, "require"),
+        ("postgresql://app:pw@db/orders", {}, True, None),
+        ("postgresql://app:pw@db/orders?sslmode=prefer", {}, False, "prefer"),
+        ("postgresql://app:pw@db/orders", {"PGSSLMODE": "verify-full"}, False, None),
+        ("postgresql://app:pw@db/orders?service=orders", {}, False, None),
+        ("postgresql://app:pw@db/orders?sslrootcert=system", {}, False, None),
+        ("postgresql://app:pw@127.0.0.1:1,%2Frun/orders", {}, False, None),
+        ("postgresql://app:pw@[::1]:2/orders", {}, False, None),
+        ("postgresql://app:pw@/orders", {}, False, None),
+        ("postgresql://app@db/orders", {}, False, None),
+    ],
+)
+def test_password_goes_to_a_remote_server_only_over_tls(
+    url: str,
+    environment: dict[str, str],
+    insecure: bool,
+    sslmode: str | None,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("os.environ", {"HOME": str(tmp_path), **environment})
+    settings = ClientSettings.from_url(parse_lock_url(url, "a"), "test", 1, None, insecure)
+    assert conninfo_to_dict(settings.libpq_url()).get("sslmode") == sslmode
+
+
+async def test_password_file_needs_tls_that_the_server_lacks(
+    postgresql_server: PostgresServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / ".pgpass").touch(0o600)
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setattr("oneleader.runtime.coordination.addresses.is_local_host", lambda _: False)
+    default, insecure = (
+        service_at(postgresql_server.url, "test", 10, None, insecure=value, lock="plain") for value in (False, True)
+    )
+    async with closing(default, insecure):
+        with pytest.raises(RejectedError, match="sslmode=prefer"):
+            await default.acquire(60)
+        await granted(insecure, 60)
 
 
 async def test_role_with_its_own_schema_does_not_get_a_second_lock_table(postgresql_server: PostgresServer) -> None:
