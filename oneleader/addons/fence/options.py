@@ -95,7 +95,7 @@ class FenceOptions:
         str | None,
         Option(
             "postgres-proxy: set the TLS mode for the connection to the server, as in libpq.",
-            shown="prefer",
+            shown="require; prefer for a local server or with --insecure",
             choices=("disable", "prefer", "require", "verify-ca", "verify-full"),
         ),
     ] = None
@@ -114,6 +114,9 @@ class FenceOptions:
     sslkey: Annotated[
         Path | None, Option("postgres-proxy: use this unencrypted key for --sslcert.", metavar="FILE", shown="none")
     ] = None
+    insecure: Annotated[
+        bool, Option("postgres-proxy: trust the network. Allow any --listen address, and a remote server without TLS.")
+    ] = False
     host_header: Annotated[
         str | None, Option("http: send this Host header to the service.", metavar="HOST", shown="the client's")
     ] = None

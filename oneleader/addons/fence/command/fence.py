@@ -40,6 +40,7 @@ def _reject_inapplicable_options(request: FenceOptions) -> None:
         "--timeout": (request.timeout, ("http",)),
         "--host-header": (request.host_header is not None, ("http",)),
         "--leader": (request.leader, ("postgres-proxy",)),
+        "--insecure": (request.insecure, ("postgres-proxy",)),
         "--sslmode": (request.sslmode, ("postgres-proxy",)),
         "--sslrootcert": (request.sslrootcert, ("postgres-proxy",)),
         "--sslcert": (request.sslcert, ("postgres-proxy",)),

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import logging
 import os
 import signal
 import socket
@@ -14,11 +13,10 @@ from oneleader.addons.fence.command.addresses import open_listener, parse_servic
 from oneleader.addons.fence.options import POSTGRES_LISTENS, FenceOptions
 from oneleader.addons.fence.postgresql_proxy import Server, open_token_proxy
 from oneleader.cli.output.console import fail
+from oneleader.runtime.coordination.addresses import is_local_host
 from oneleader.runtime.coordination.common.tls import context_for
-from oneleader.runtime.transport.addresses import AddressError, is_loopback, parse_address
+from oneleader.runtime.transport.addresses import AddressError, parse_address
 from oneleader.runtime.transport.tls import TlsFiles, TlsFilesError
-
-log = logging.getLogger("oneleader")
 
 
 def run_proxy(request: FenceOptions) -> None:
@@ -32,16 +30,26 @@ def run_proxy(request: FenceOptions) -> None:
         address = parse_address(request.guarded[0])
     except AddressError as problem:
         fail(str(problem))
-    mode = request.sslmode or "prefer"
+    mode = request.sslmode or ("prefer" if request.insecure or is_local_host(address.host) else "require")
     server = Server(address, _tls(mode, request), needed=mode != "prefer")
     url_host = f"[{host}]" if ":" in host else host
-    with open_listener(request.listen or POSTGRES_LISTENS, str(address)) as socket:
-        if not is_loopback(socket.getsockname()[0]):
-            log.warning(
-                "the proxy is reachable from other hosts: any client that connects gets this host's fencing "
-                "token, and its connection is not encrypted"
-            )
+    listen = request.listen or POSTGRES_LISTENS
+    if not request.insecure:
+        _require_loopback(listen)
+    with open_listener(listen, str(address)) as socket:
         asyncio.run(_serve(server, f"{scheme}://{url_host}:{port}", socket))
+
+
+def _require_loopback(listen: str) -> None:
+    try:
+        host = parse_address(listen).host
+    except AddressError as problem:
+        fail(f"--listen: {problem}")
+    if not is_local_host(host):
+        fail(
+            f"--listen: other hosts could connect to {listen} without TLS, and would get this host's fencing token; "
+            "listen on a loopback address, or pass --insecure if the network is trusted"
+        )
 
 
 def _tls(mode: str, request: FenceOptions) -> ssl.SSLContext | None:

@@ -14,9 +14,11 @@ from pathlib import Path
 import pytest
 from click.exceptions import Exit
 
+from oneleader.addons.fence.command import postgresql_proxy
 from oneleader.addons.fence.command.fence import run
 from oneleader.addons.fence.command.postgresql_proxy import _tls
 from oneleader.addons.fence.options import FenceOptions
+from oneleader.addons.fence.postgresql_proxy import Server
 from tests.paths import ROOT
 from tests.runtime.transport.certificates import authority
 from tests.support.commands import cli_command
@@ -107,6 +109,7 @@ def test_restarted_proxy_remembers_highest_token(tmp_path: Path) -> None:
             "expected one PostgreSQL server, for example: oneleader fence postgres-proxy 10.0.0.9:5432",
         ),
         (FenceOptions("postgres-proxy", ("h:1",)), "--leader is required"),
+        (FenceOptions("postgres-proxy", ("127.0.0.1:1",), leader="127.0.0.1:1", listen="0.0.0.0:1"), "--insecure"),
         (FenceOptions("postgres-proxy", ("h",), leader="h:1"), "invalid address 'h': the port is missing"),
         (FenceOptions("postgres-proxy", ("h:1",), leader="h:1/leader"), "expected the address of a service without a"),
         (FenceOptions("postgres-proxy", ("h:1",), leader="h:1", sslrootcert=Path("f")), "needs --sslmode verify-full"),
@@ -163,3 +166,22 @@ def test_verify_ca_trusts_only_the_default_root_file(
     context = _tls("verify-ca", VERIFY_CA)
     assert context is not None
     assert (context.verify_mode, context.cert_store_stats()["x509"]) == (ssl.CERT_REQUIRED, 1)
+
+
+@pytest.mark.parametrize(
+    ("host", "insecure", "needs_tls"), [("db", False, True), ("db", True, False), ("127.0.0.1", False, False)]
+)
+def test_proxy_needs_tls_for_a_remote_server(
+    monkeypatch: pytest.MonkeyPatch, host: str, insecure: bool, needs_tls: bool
+) -> None:
+    """Nothing listens or connects."""
+    servers = []
+
+    async def record(server: Server, *_: object) -> None:
+        servers.append(server)
+
+    monkeypatch.setattr(postgresql_proxy, "open_listener", lambda *_: contextlib.nullcontext())
+    monkeypatch.setattr(postgresql_proxy, "_serve", record)
+    listen = "proxy:1" if insecure else None
+    run(FenceOptions("postgres-proxy", (f"{host}:1",), leader="127.0.0.1:1", listen=listen, insecure=insecure))
+    assert [server.needed for server in servers] == [needs_tls]
