@@ -16,7 +16,7 @@ import logging
 import secrets
 import sqlite3
 import threading
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, MutableMapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping, MutableMapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final, Protocol
@@ -102,10 +102,32 @@ ALREADY_OPEN: Final = (
 )
 ENDED_EARLY: Final = "The transaction ended inside the block, so later writes were not fenced."
 AUTOCOMMIT: Final = "The connection uses autocommit, so the token check and the writes would not share a transaction."
+IN_USE: Final = "Another fenced block is using this connection. Give each task its own."
+STILL_RUNNING: Final = "SELECT 1"
+"""Fails if an error has aborted the transaction, whose COMMIT would roll back in silence."""
+
+_connections_in_use: set[int] = set()
+
+
+@contextlib.contextmanager
+def _use_exclusively(connection: object) -> Iterator[None]:
+    """Keep a second task from ending the transaction of the first."""
+    if id(connection) in _connections_in_use:
+        raise ValueError(IN_USE)
+    _connections_in_use.add(id(connection))
+    try:
+        yield
+    finally:
+        _connections_in_use.remove(id(connection))
 
 
 def _require_kind(connection: object, name: str, *, is_async: bool) -> None:
     """Raise `TypeError` if `connection` needs the other form of the function `name`."""
+    if not hasattr(connection, "commit"):
+        raise TypeError(
+            f"`{type(connection).__name__}` has no `commit` method. Pass a connection of sqlite3, aiosqlite, psycopg, "
+            "psycopg2 or pg8000. Other drivers, such as asyncpg, can use the triggers of `oneleader fence postgres`."
+        )
     if inspect.iscoroutinefunction(getattr(connection, "commit", None)) != is_async:
         form = f"with {name}(...)" if is_async else f"async with {name}_async(...)"
         raise TypeError(f"This connection is {'not ' if is_async else ''}asynchronous, so use `{form}`.")
@@ -187,27 +209,28 @@ async def fenced_async(connection: Any, resource: str, token: int) -> AsyncItera
     _require_kind(connection, "fenced", is_async=True)
     if _is_open(connection):
         raise ValueError(ALREADY_OPEN)
-    try:
-        await connection.execute("BEGIN IMMEDIATE")  # The connection's thread runs this even after a cancellation.
-        await connection.execute(TABLE)
-        parameters = {"resource": resource, "token": token}
-        await connection.execute(SQLITE_INSERT, parameters)
-        if (await connection.execute(SQLITE_UPDATE, parameters)).rowcount == 0:
-            cursor = await connection.execute(SQLITE_NEWEST, (resource,))
-            cursor.row_factory = None
-            ((newest,),) = await cursor.fetchall()
-            raise Fenced(resource, token, newest)
-        await connection.execute(f"SAVEPOINT {GUARDED}")
-        yield
+    with _use_exclusively(connection):
         try:
-            await connection.execute(f"RELEASE {GUARDED}")
-        except sqlite3.OperationalError:
-            raise RuntimeError(ENDED_EARLY) from None
-        await connection.execute("COMMIT")
-    except BaseException:
-        with contextlib.suppress(sqlite3.OperationalError):  # No transaction is open.
-            await connection.execute("ROLLBACK")
-        raise
+            await connection.execute("BEGIN IMMEDIATE")  # Its thread runs this even after a cancellation.
+            await connection.execute(TABLE)
+            parameters = {"resource": resource, "token": token}
+            await connection.execute(SQLITE_INSERT, parameters)
+            if (await connection.execute(SQLITE_UPDATE, parameters)).rowcount == 0:
+                cursor = await connection.execute(SQLITE_NEWEST, (resource,))
+                cursor.row_factory = None
+                ((newest,),) = await cursor.fetchall()
+                raise Fenced(resource, token, newest)
+            await connection.execute(f"SAVEPOINT {GUARDED}")
+            yield
+            try:
+                await connection.execute(f"RELEASE {GUARDED}")
+            except sqlite3.OperationalError:
+                raise RuntimeError(ENDED_EARLY) from None
+            await connection.execute("COMMIT")
+        except BaseException:
+            with contextlib.suppress(sqlite3.OperationalError):  # No transaction is open.
+                await connection.execute("ROLLBACK")
+            raise
 
 
 class Cursor(Protocol):
@@ -238,7 +261,7 @@ def fenced_postgresql(connection: Connection, resource: str, token: int) -> Iter
     commit fails.
 
     Driver exceptions propagate. They include serialization failures at isolation levels above READ COMMITTED, which may
-    be retried.
+    be retried. If the block catches an error that has aborted the transaction, its end raises the driver's error too.
 
     Args:
         connection: A connection with `%s` placeholders (psycopg, psycopg2, pg8000). It should have no open transaction,
@@ -259,9 +282,10 @@ def fenced_postgresql(connection: Connection, resource: str, token: int) -> Iter
             cursor.execute(POSTGRESQL_ADVANCE, (resource, token))
             if cursor.fetchone() is None:
                 cursor.execute(POSTGRESQL_NEWEST, (resource,))
-                (newest,) = cursor.fetchone()
-                raise Fenced(resource, token, newest)
+                raise Fenced(resource, token, _read_token(cursor.fetchone()))
         yield
+        with contextlib.closing(connection.cursor()) as cursor:
+            cursor.execute(STILL_RUNNING, ())
         connection.commit()
     except BaseException:
         connection.rollback()
@@ -275,19 +299,27 @@ async def fenced_postgresql_async(connection: Any, resource: str, token: int) ->
     _require_kind(connection, "fenced_postgresql", is_async=True)
     if connection.autocommit:
         raise ValueError(AUTOCOMMIT)
-    try:
-        async with connection.cursor() as cursor:
-            await cursor.execute(POSTGRESQL_ADVANCE, (resource, token))
-            if await cursor.fetchone() is None:
-                await cursor.execute(POSTGRESQL_NEWEST, (resource,))
-                row = await cursor.fetchone()
-                raise Fenced(resource, token, row["token"] if isinstance(row, dict) else row[0])
-        yield
-        await connection.commit()
-    except BaseException:
-        with contextlib.suppress(Exception):  # The error of a broken connection must not replace a cancellation.
-            await connection.rollback()
-        raise
+    with _use_exclusively(connection):
+        try:
+            async with connection.cursor() as cursor:
+                await cursor.execute(POSTGRESQL_ADVANCE, (resource, token))
+                if await cursor.fetchone() is None:
+                    await cursor.execute(POSTGRESQL_NEWEST, (resource,))
+                    raise Fenced(resource, token, _read_token(await cursor.fetchone()))
+            yield
+            await connection.execute(STILL_RUNNING)
+            await connection.commit()
+        except BaseException:
+            with contextlib.suppress(Exception):  # A broken connection's error must not replace a cancellation.
+                await connection.rollback()
+            raise
+
+
+def _read_token(row: Any) -> int:
+    """Return the only column of `row`, whatever the connection's row factory has made of it."""
+    if isinstance(row, Mapping):
+        return int(row["token"])
+    return int(row[0] if hasattr(row, "__getitem__") else getattr(row, "token", row))
 
 
 # At a web service ----------------------------------------------------------------------------------------------------

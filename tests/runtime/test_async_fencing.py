@@ -33,6 +33,7 @@ class AwaitableSqlite:
         return getattr(self._wrapped, name)
 
     async def execute(self, *arguments):
+        await asyncio.sleep(0)
         return AwaitableSqlite(self._wrapped.execute(*arguments))
 
     async def fetchall(self):
@@ -111,3 +112,45 @@ def test_async_check_shares_its_table_and_rolls_back_a_cancelled_write(database)
 def test_token_that_is_not_a_number_is_named(token):
     with pytest.raises(TypeError, match=repr(token)):
         expect_token(token)
+
+
+def test_second_task_does_not_end_the_transaction_of_the_first(database):
+    blocking, connect, _, check_async = database
+
+    async def write(connection):
+        async with check_async(connection, "orders", 5):
+            await connection.execute("INSERT INTO writes VALUES (5)")
+
+    async def scenario():
+        connection = await connect()
+        try:
+            return await asyncio.gather(write(connection), write(connection), return_exceptions=True)
+        finally:
+            await connection.close()
+
+    first, second = asyncio.run(scenario())
+    assert first is None and isinstance(second, ValueError)
+    assert blocking.execute("SELECT token FROM writes").fetchall() == [(5,)]
+
+
+@pytest.mark.external("postgresql")
+@pytest.mark.parametrize("database", ["postgresql"], indirect=True)
+def test_block_that_catches_an_error_does_not_seem_to_commit(database):
+    blocking, connect, check, check_async = database
+
+    async def write():
+        async with await connect() as connection, check_async(connection, "orders", 5):
+            with contextlib.suppress(psycopg.Error):
+                await connection.execute("SELECT 1 / 0")
+
+    with pytest.raises(psycopg.errors.InFailedSqlTransaction):
+        asyncio.run(write())
+    aborted = pytest.raises(psycopg.errors.InFailedSqlTransaction)
+    with aborted, check(blocking, "orders", 5), contextlib.suppress(psycopg.Error):
+        blocking.execute("SELECT 1 / 0")
+
+
+def test_connection_without_commit_is_not_sent_to_the_other_form():
+    """That of asyncpg has none."""
+    with pytest.raises(TypeError, match="asyncpg"):
+        asyncio.run(fenced_postgresql_async(object(), "orders", 1).__aenter__())

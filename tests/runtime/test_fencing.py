@@ -11,6 +11,7 @@ import subprocess
 import threading
 from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -294,11 +295,12 @@ def run_fenced_postgresql(connection: Recorded, token: int = 3, fails: bool = Fa
 def test_postgresql_check_runs_in_same_transaction_as_write() -> None:
     connection = Recorded(((3,),))
     run_fenced_postgresql(connection)
-    assert connection.asked == [(ADVANCE, "orders", 3), ("the write",), ("commit",)]
+    assert connection.asked == [(ADVANCE, "orders", 3), ("the write",), ("SELECT 1",), ("commit",)]
 
 
-def test_postgresql_refuses_an_older_token() -> None:
-    connection = Recorded((None, (5,)))
+@pytest.mark.parametrize("row", [(5,), {"token": 5}, SimpleNamespace(token=5), 5])
+def test_postgresql_refuses_an_older_token(row: object) -> None:
+    connection = Recorded((None, row))
     with pytest.raises(Fenced, match="token 3 for `orders`: the highest token seen is 5"):
         run_fenced_postgresql(connection)
     newest = "SELECT token FROM fences WHERE resource = %s"
