@@ -99,8 +99,8 @@ class ClaimClient(Keeper[int | SlotStatus]):
         self._token: int | None = None
         """The token of the claim that was written last, whether or not the store has acknowledged it."""
         self._is_bound = False
-        self._restarted_at: float | None = None
-        """`Snapshot.restarted_at` of the latest read."""
+        self._snapshot = Snapshot("", 0.0)
+        """The latest read of the record."""
 
     @property
     def start_time(self) -> datetime:
@@ -164,13 +164,13 @@ class ClaimClient(Keeper[int | SlotStatus]):
                 return claims.set_expiry(self.slot, self._token, now + request.ttl) or claims
             if status is not SlotStatus.FREE or self.is_stopped or request.only_reads:
                 return None
-            if request.final and self._restarted_at is not None:
+            if request.final and (restarted_at := self._snapshot.restarted_at) is not None:
                 # No claim is made before its slot begins, so a restart can have lost only those of earlier slots.
-                if request.slot / 1000 < self._restarted_at:
+                if request.slot / 1000 < restarted_at:
                     raise UnusableStoreError(MAY_BE_FORGOTTEN)
                 if (seconds_early := max(lead, 0.0)) > 0:
                     return None
-            claimed = claims.raise_tokens(self._min_token - 1).claim(
+            claimed = claims.raise_tokens(max(self._min_token - 1, self._snapshot.min_token)).claim(
                 self.slot, self._me, now, request.ttl, final=request.final, exclusive=request.exclusive
             )
             self._token = claimed.last_token
@@ -233,10 +233,10 @@ class ClaimClient(Keeper[int | SlotStatus]):
         """Apply `change` atomically. Return False if it returns None."""
         while True:
             async with self._calls.turn():
-                snapshot = await self.record.read()
-                stored, self._restarted_at = snapshot.decode(JobClaims), snapshot.restarted_at
+                self._snapshot = snapshot = await self.record.read()
+                stored = snapshot.decode(JobClaims)
                 settled = await self._settle(stored)
-                changed = change(settled.raise_tokens(snapshot.min_token), snapshot.now)
+                changed = change(settled, snapshot.now)
                 if changed is None and settled is stored:
                     return False
                 if await self._swap(snapshot, (changed or settled).encode(), witness):
