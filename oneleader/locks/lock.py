@@ -143,7 +143,18 @@ class Lock:
         loop = LockLoop(self.name, self._identity, LockLostError)
         if is_async(work):
             return AsyncService(partial(loop.serve_async, self._hold_async, work))
-        return Service(partial(loop.serve, self._hold, work), loop)
+        latest: Lease | None = None
+
+        def record_and_work(lease: Lease) -> object:
+            nonlocal latest
+            latest = lease
+            return work(lease)
+
+        def abandon() -> None:
+            if latest is not None:
+                latest._client.close()
+
+        return Service(partial(loop.serve, self._hold, record_and_work), loop, abandon)
 
     def _require_not_entered(self, *, blocks_thread: bool) -> None:
         for blocks in (self._blocks, self._async_blocks):

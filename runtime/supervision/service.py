@@ -150,12 +150,16 @@ class Service:
     Args:
         serve: Runs the work at each leadership, until its argument is set.
         election: Is open while the work runs. Closing it must ask the work to end, and end any wait for leadership.
+        abandon: Gives up the leadership of work that does not end, unless closing `election` has done so.
     """
 
     def __init__(
-        self, serve: Callable[[threading.Event], None], election: contextlib.AbstractContextManager[object]
+        self,
+        serve: Callable[[threading.Event], None],
+        election: contextlib.AbstractContextManager[object],
+        abandon: Callable[[], None] = lambda: None,
     ) -> None:
-        self._serve, self._election = serve, election
+        self._serve, self._election, self._abandon = serve, election, abandon
         self._thread = threading.Thread(target=self._work, name="oneleader work", daemon=True)
         self._stopping = threading.Event()
         self._error: BaseException | None = None
@@ -177,6 +181,7 @@ class Service:
             self._thread.join(OVERDUE_SECONDS)
             if self._thread.is_alive():
                 log.warning(STILL_RUNNING, OVERDUE_SECONDS)
+                self._abandon()
 
     def wait(self) -> None:
         """Wait until the service has stopped, and raise the error that has stopped it, if any."""

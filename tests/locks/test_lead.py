@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import signal
+import threading
 
 import pytest
 
@@ -90,6 +91,25 @@ def test_thread_runs_again_after_a_loss_and_a_standby_stops(file_url: str, caplo
         eventually(lambda: len(leases) == 2)
     assert leases[0].token < leases[1].token and not leases[1].held()
     assert "still running" not in caplog.text
+
+
+def test_lock_of_a_hung_thread_is_released_when_the_service_stops(
+    file_url: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("oneleader.runtime.supervision.service.OVERDUE_SECONDS", 0.01)
+    leases, may_end = [], threading.Event()
+
+    def hang(lease: Lease) -> None:
+        leases.append(lease)
+        may_end.wait()
+
+    try:
+        with Lock(file_url, "reports", ttl="1h").lead(hang):
+            eventually(lambda: bool(leases))
+        with Lock(file_url, "reports", timeout=0):
+            assert not leases[0].held()
+    finally:
+        may_end.set()
 
 
 @pytest.mark.parametrize("work", [asyncio.sleep, print])
