@@ -64,7 +64,7 @@ from oneleader.runtime.coordination.common.client import (
     validate_time_to_live,
 )
 from oneleader.runtime.coordination.common.http import Endpoints, Reply, is_busy, with_repeat
-from oneleader.runtime.coordination.service import Grant, UnavailableError, UnusableStoreError
+from oneleader.runtime.coordination.service import Grant, RejectedError, UnavailableError, UnusableStoreError
 
 MAX_TTL_SECONDS = 86400
 """The longest TTL that Consul accepts, in seconds."""
@@ -73,6 +73,8 @@ TOO_SHORT = re.compile(rb"Invalid Session TTL .*must be between \[([^=]+)=")
 MAX_LOCK_DELAY_SECONDS = 60.0
 FREE_LOCK_POLL_SECONDS = 1.0
 """Seconds between two hints while the key is free, because Consul does not announce the end of a lock delay."""
+INVALID_KEY = (301, 307, 308, 400)
+"""Consul redirects a path such as `a//b` to its clean form, and newer releases reject some characters."""
 ATTEMPTS = 3
 UNITS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "h": 3600.0}
 PART = re.compile(rf"(\d+\.?\d*)({'|'.join(UNITS)})")
@@ -278,6 +280,11 @@ class ConsulLock:
         reply = await self._agent.ask("GET", self._path, params={"consistent": ""})
         if reply.status == 404:
             return None
+        if reply.status in INVALID_KEY:
+            raise RejectedError(
+                f"{reply.make_unexpected_error('reading the key')}. Name the lock with letters, digits and `,-_./`, "
+                "and without empty, `.` or `..` parts"
+            )
         if reply.status != 200:
             raise reply.make_unexpected_error("reading the key")
         keys = reply.read(list[_Key])

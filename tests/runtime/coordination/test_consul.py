@@ -373,10 +373,17 @@ async def test_acl_token_is_sent_with_every_request(server: ConsulStandin) -> No
         await waiting
 
 
+async def test_redirected_key_is_rejected(server: ConsulStandin) -> None:
+    server.instead = Said(301, "Moved Permanently")
+    async with closing(one := client_of(server)):
+        with pytest.raises(RejectedError, match="Name the lock"):
+            await one.acquire(10)
+
+
 async def test_key_rejected_by_newer_consul_is_reported(server: ConsulStandin) -> None:
     one = ConsulLock(f"http://127.0.0.1:{server.port}", "locks/a b")
     async with closing(one):
-        with pytest.raises(UnavailableError, match="invalid character"):
+        with pytest.raises(RejectedError, match="invalid character"):
             await one.acquire(10)
 
 
