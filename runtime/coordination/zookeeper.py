@@ -257,8 +257,14 @@ class ZooKeeperLock:
         return None
 
     async def _enqueue(self, session: Session) -> None:
+        client = session.client
+        if self._auth and (parent := self._path.rpartition("/")[0]):
+            # Only the lock itself is restricted, because other users may keep their own locks below the same parents.
+            security = import_optional("kazoo.security", "zookeeper")
+            shared = [*security.CREATOR_ALL_ACL, security.make_acl("world", "anyone", read=True, create=True)]
+            await self._await_result(client.ensure_path_async(parent, acl=shared))
         await self._await_result(
-            session.client.create_async(f"{self._path}/{self._me}", ephemeral=True, sequence=True, makepath=True)
+            client.create_async(f"{self._path}/{self._me}", ephemeral=True, sequence=True, makepath=True)
         )
 
     async def _watch_predecessor(self, session: Session, predecessor: str) -> bool:

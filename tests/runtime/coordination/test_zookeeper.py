@@ -202,6 +202,18 @@ async def test_digest_acl_rejects_other_users(zookeeper_server: Server) -> None:
         assert await known.renew(grant.token) is not None
 
 
+async def test_users_have_their_own_locks_below_one_new_parent(zookeeper_server: Server) -> None:
+    first, second, stranger = (
+        ZooKeeperLock(zookeeper_server.hosts, f"/new/parent/{name}", auth=[("digest", f"{user}:geheim")])
+        for name, user in (("a", "me"), ("b", "you"), ("a", "you"))
+    )
+    async with closing(first, second, stranger):
+        await granted(first, 30)
+        await granted(second, 30)
+        with pytest.raises(UnavailableError, match="NoAuth"):
+            await stranger.acquire(30)
+
+
 async def test_threads_end_with_the_client(zookeeper_server: Server) -> None:
     before = set(threading.enumerate())  # Threads of earlier tests may still be ending.
     one = lock(zookeeper_server, "threads")
