@@ -32,7 +32,11 @@ FILES = {
     "grafana-dashboard.json": "grafana-dashboard.json.j2",
 }
 
+NOT_TEXT_IN_YAML = re.compile(r"y|n|yes|no|on|off|true|false|null|[0-9].*")
+"""The host names that a reader of YAML may take for a boolean, nothing, a number or a date."""
+
 TEMPLATES = create_environment("oneleader.codegen.deployment")
+TEMPLATES.filters["scalar"] = lambda name: json.dumps(name) if NOT_TEXT_IN_YAML.fullmatch(name) else name
 
 Examples = Mapping[tuple[str, str], Sequence[Value]]
 """A value for each process, by the process type and the name of a `given` constant."""
