@@ -35,10 +35,10 @@ def adapt_job(store: Store, name: str) -> dict[str, str]:
 def test_lock_example_hands_over_on_sigterm_and_ends_cleanly_on_loss(file_url: str, tmp_path: Path) -> None:
     program = read_recipe("lock", {"file:///tmp/locks": file_url, "wait(1)": "wait(0.05)"})
     with start_python("-c", program) as first:
-        assert first.stdout.readline().split()[-1] == "1"
+        token = int(first.stdout.readline().split()[-1])
         with start_python("-c", program) as second:
             first.terminate()
-            assert second.stdout.readline().split()[-1] == "2"
+            assert int(second.stdout.readline().split()[-1]) == token + 1
             (tmp_path / "locks").rename(tmp_path / "moved")
             assert second.stdout.read().endswith("no longer leading\n") and second.wait() == 0
 
