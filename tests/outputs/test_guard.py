@@ -8,7 +8,11 @@ import os
 from pathlib import Path
 
 import pytest
+from click.exceptions import Exit
 
+from oneleader.cli.options.builder import list_outputs
+from oneleader.cli.options.nodes import GenerateOptions
+from oneleader.cli.shared.outputs import validate_outputs
 from oneleader.modelcheck.proof.trusted.certificate.directory import replace_directory_atomically
 from oneleader.outputs import kinds
 from oneleader.outputs.guard import ForeignFileError, is_replaceable, mark_as_own, require_replaceable
@@ -42,6 +46,17 @@ def test_own_output_is_kept_if_it_is_an_input(tmp_path):
     os.link(file, other_name := tmp_path / "other.elect")
     assert is_replaceable(file, kinds.MIXED_SPEC)
     assert not is_replaceable(file, kinds.MIXED_SPEC, [other_name])
+
+
+def test_output_directory_may_have_the_name_of_the_built_in_spec(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    request = GenerateOptions(spec=Path("raft"), out=Path("raft"))
+    outputs = {output: request.out for output in list_outputs(GenerateOptions) if output.field == "out"}
+    write_own(request.out / "node.py", b"x = 1\n", kinds.PACKAGE)
+    validate_outputs(request, outputs)
+    (request.out / "notes.txt").write_bytes(b"mine")
+    with pytest.raises(Exit):
+        validate_outputs(request, outputs)
 
 
 def test_unsealed_file_is_replaced_only_by_the_same_text(tmp_path):

@@ -12,6 +12,7 @@ from oneleader.cli.options.builder import Output
 from oneleader.cli.output.console import exit_on_error, fail
 from oneleader.outputs.guard import ForeignFileError, is_stream, require_replaceable
 from oneleader.outputs.kinds import Shape
+from oneleader.spec.builtin import locate_spec
 
 
 def validate_outputs(request: Any, outputs: dict[Output, Path]) -> None:
@@ -43,7 +44,8 @@ def _iter_inputs(request: Any, outputs: set[str]) -> Iterator[tuple[str | None, 
         if field.name not in outputs:
             value = getattr(request, field.name)
             values = value if isinstance(value, tuple) else (value,)
-            yield field.name, [path for path in values if isinstance(path, Path)]
+            # The name of a built-in spec does not stand for a directory that has the same name.
+            yield field.name, [locate_spec(path) for path in values if isinstance(path, Path)]
 
 
 def _is_among(path: Path, others: Iterable[Path]) -> bool:
