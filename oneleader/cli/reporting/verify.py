@@ -37,6 +37,7 @@ from oneleader.report.checker import read_violation
 from oneleader.report.claims import HASH_DIGITS, list_findings
 from oneleader.report.earlier.built_in_specs import is_released_text
 from oneleader.report.earlier.errata import CERTIFICATE, Erratum, find_errata, list_changed_parts
+from oneleader.report.earlier.formats import FIRST_FORMAT_WITH_TABLE
 from oneleader.report.earlier.scope import StatedScope, list_unrecorded_inputs
 from oneleader.report.earlier.weaker_results import list_undecided_claims
 from oneleader.report.model import (
@@ -138,8 +139,8 @@ def check_report(request: ReportOptions) -> NoReturn:
 
 
 def _find_unlisted_exclusion(stored: Report, protocol: Protocol) -> str | None:
-    """Name the standard property about one leader at a time, if the author of the report did not know it."""
-    standard = None if is_this_build(stored.made_by) else find_standard_exclusion(protocol)
+    """Name the standard property about one leader at a time, if the report's format is older than it."""
+    standard = None if stored.format >= FIRST_FORMAT_WITH_TABLE else find_standard_exclusion(protocol)
     return None if standard is None or any(row.name == standard.name for row in stored.properties) else standard.name
 
 

@@ -8,14 +8,17 @@ import pytest
 from msgspec import to_builtins
 from msgspec.structs import replace
 
+from oneleader.cli.reporting.inputs import read_without_directory
 from oneleader.report import checker
 from oneleader.report.earlier.wordings import map_statements
 from oneleader.report.html import render_page
 from oneleader.report.markdown import render_markdown
 from oneleader.report.verify import ASSET, parse_report
+from oneleader.spec.analysis.exclusion import omit_standard_exclusion
 from tests.compiler import needs_compiler
 from tests.released.places import V0_9_0
 from tests.report.page_support import read_fixture
+from tests.spec.test_one_leader_at_a_time import RACY
 from tests.support.commands import run_cli
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
@@ -134,6 +137,20 @@ def test_forged_table_is_not_accepted(forge):
         forged = replace(forge(received.report), made_by=author)
         Path("out.html").write_text(render_page(forged, b"", ()), encoding="utf-8")
         assert run_cli("report", "--check", "out.html").returncode == status
+
+
+@pytest.mark.usefixtures("no_proof")
+def test_report_with_a_table_cannot_leave_out_one_leader_at_a_time(monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr(
+            "oneleader.cli.reporting.report.read_without_directory",
+            lambda spec: omit_standard_exclusion(read_without_directory(spec)),
+        )
+        result, received = write_report(RACY, *QUICK)
+    assert result.returncode == 0
+    forged = replace(received.report, made_by="Oneleader 0.10.0 (build 0123456789ab)")
+    Path("out.html").write_text(render_page(forged, b"", ()), encoding="utf-8")
+    assert run_cli("report", "--check", "out.html").returncode == 1
 
 
 @pytest.mark.usefixtures("no_proof")
