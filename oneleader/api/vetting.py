@@ -13,7 +13,7 @@ from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.outcome import raise_if_interrupted
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.proof.established import list_safety_proofs, load_records
-from oneleader.modelcheck.proof.explain.counterexamples import DERIVED_CHECK_SIZE, derive_check
+from oneleader.modelcheck.proof.explain.counterexamples import derive_check
 from oneleader.modelcheck.proof.explain.saved_violations import load_violation
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.check_table import tabulate_run
@@ -69,7 +69,7 @@ def vet(
     Raises:
         InputError: A check cannot run.
     """
-    checks = protocol.checks or (derive_check(protocol, DERIVED_CHECK_SIZE),)
+    checks = protocol.checks or (derive_check(protocol),)
     added = _add_real_faults(protocol, checks)
     if added == Options() and is_correct_built_in(protocol.name, protocol.source.text):
         return Vetting(Table(protocol), is_safe=True)  # The tests confirm that `check` finds nothing.

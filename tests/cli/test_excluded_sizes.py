@@ -7,8 +7,12 @@ from pathlib import Path
 import pytest
 
 from oneleader import api
+from oneleader.api.vetting import vet
+from oneleader.modelcheck.base.run import make_plain_run
+from oneleader.modelcheck.proof.explain.counterexamples import list_shallow_checks
 from oneleader.modelcheck.proof.search.default_sizes import choose_proof_sizes
 from oneleader.modelcheck.render.next_steps import format_size_assumption
+from oneleader.modelcheck.search.models import list_sizes
 from oneleader.modelcheck.semantics.initial_states import is_size_allowed
 from tests.compiler import needs_compiler
 from tests.support.commands import run_cli
@@ -103,6 +107,12 @@ def test_spec_with_the_line_passes(command: str, tmp_path: Path) -> None:
 def test_spec_with_founders_and_the_line_passes(command: str, tmp_path: Path) -> None:
     status, output = run(tmp_path, f"{FOUNDED}{LINE}\n", command)
     assert status == 0, output
+
+
+def test_spec_without_a_check_is_searched_with_an_allowed_size() -> None:
+    protocol = api.parse(f"{PAIR.partition('check quick')[0]}{LINE}\n")
+    assert vet(protocol, "pair.elect", make_plain_run(1), is_quick=True).is_safe
+    assert list_sizes(list_shallow_checks(protocol, [None])) == [(2,)]
 
 
 def test_proof_with_founders_uses_the_line() -> None:

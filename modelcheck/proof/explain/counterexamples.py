@@ -34,7 +34,7 @@ from oneleader.modelcheck.search.options import EngineOptions, Options, build_de
 from oneleader.modelcheck.search.schedule.evidence import Evidence
 from oneleader.modelcheck.search.table import NO_DEAD_CODE
 from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
-from oneleader.modelcheck.semantics.initial_states import describe_cluster
+from oneleader.modelcheck.semantics.initial_states import describe_cluster, is_size_allowed
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.analysis.input_flow import find_nat_parameters
 from oneleader.spec.analysis.intervals import initial_interval
@@ -191,7 +191,7 @@ def list_shallow_checks(protocol: Protocol, requested: Sequence[int | None]) -> 
     A spec without checks gets a derived one.
     """
     if not protocol.checks:
-        return [derive_check(protocol, min(DERIVED_CHECK_SIZE, max(size or MAX_SIZE for size in requested)))]
+        return [derive_check(protocol, max(size or MAX_SIZE for size in requested))]
     checked = {sizes for check in protocol.checks for row in check.rows for sizes in row.sizes}
     first = list_larger_checks(protocol, requested)[:1]
     return [check for check in first if not checked.issuperset(row.sizes[0] for row in check.rows)]
@@ -208,8 +208,13 @@ def drop_larger_sizes(checks: Sequence[Check], requested: Sequence[int | None]) 
     return [check for check in map(restrict, checks) if check.rows]
 
 
-def derive_check(protocol: Protocol, size: int) -> Check:
-    """Return a check with `size` processes of each type, in which every `nat` stays close to its initial value."""
+def derive_check(protocol: Protocol, largest: int = MAX_SIZE) -> Check:
+    """Return a check in which every `nat` stays close to its initial value.
+
+    It has the same number of processes of each type: the allowed one up to `largest` that is closest to the usual one.
+    """
+    numbers = sorted(range(largest, 0, -1), key=lambda number: abs(number - DERIVED_CHECK_SIZE))
+    size = next((n for n in numbers if is_size_allowed(protocol, (n,) * len(protocol.kinds))), numbers[0])
     bounds = tuple(
         Bound(kind.name, variable.name, initial_interval(variable)[1] + DERIVED_CHECK_HEADROOM)
         for kind in protocol.kinds
