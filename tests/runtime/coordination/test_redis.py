@@ -165,8 +165,8 @@ async def test_url_selects_database_and_lock_names_key(own_redis: Server) -> Non
             ("/0", "billing"),
             ("/3", "orders"),
             ("?db=3", "orders"),
-            ("/3", None),
-            ("", "3"),
+            ("/reports", None),
+            ("", "reports"),
         )
     ]
     async with closing(*clients):
@@ -174,7 +174,7 @@ async def test_url_selects_database_and_lock_names_key(own_redis: Server) -> Non
             await granted(client, 60)
         assert await same_in_3.acquire(60) is None
         assert await same_as_path.acquire(60) is None
-        assert await ask(own_redis, "EXISTS", "orders", "billing", "3") == await ask(own_redis, "DBSIZE") == 3
+        assert await ask(own_redis, "EXISTS", "orders", "billing", "reports") == await ask(own_redis, "DBSIZE") == 3
 
 
 async def test_database_out_of_range_is_reported(redis_server: Server) -> None:
