@@ -215,7 +215,7 @@ def assert_refuses(schema: str, said: Any, place: tuple[str | int, ...]) -> None
         for key in place:
             part = part[key]
         if without:
-            part.popitem()
+            del part[next(iter(part))]
         else:
             part["more"] = 1
         assert not validator.is_valid(spoiled)

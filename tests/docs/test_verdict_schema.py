@@ -143,7 +143,7 @@ def test_verdict_schema_rejects_extra_or_missing_keys(path: tuple[str | int, ...
         for key in path:
             part = part[key]
         if without:
-            part.popitem()
+            del part[next(iter(part))]
         else:
             part["more"] = 1
         assert not VALIDATOR.is_valid(spoiled)

@@ -33,11 +33,11 @@ runpy.run_path(sys.argv.pop(1))
 """Runs the service, which asks for a second token if the first takes more than 50 ms."""
 
 
-def emitted(spec: str, folder: Path, package: str, more: str = "") -> None:
+def emitted(spec: str, folder: Path, package: str, more: str = "", *options: str) -> None:
     """Emits a package from a spec of the release with something written below it."""
     path = folder / spec
     path.write_text((AB86A01 / spec).read_text(encoding="utf-8") + more, encoding="utf-8")
-    status, said = answer("generate", str(path), "--out", str(folder / package))
+    status, said = answer("generate", str(path), "--out", str(folder / package), *options)
     assert status == 0, said
 
 
@@ -80,7 +80,7 @@ def test_service_resumes_with_regenerated_package(tmp_path: Path) -> None:
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join([str(tmp_path), str(ROOT)])}
     tokens = [41]
     for more in ("", COMMENT):
-        emitted("duty.elect", tmp_path, "duty", more)
+        emitted("duty.elect", tmp_path, "duty", more, "--allow-unsafe")  # A lost message leaves nobody on duty.
         done = subprocess.run(
             command, cwd=tmp_path, env=environment, capture_output=True, text=True, timeout=120, check=False
         )

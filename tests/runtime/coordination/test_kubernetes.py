@@ -341,7 +341,7 @@ async def test_kubernetes_url_uses_pod_credentials_and_tls(
     pod: KubernetesStandin, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The configuration does not mention TLS, and the token is never sent without it."""
-    monkeypatch.setattr(addresses, "_is_here", lambda host: False)  # as the address of a cluster's API server
+    monkeypatch.setattr(addresses, "is_local_host", lambda host: False)  # as the address of a cluster's API server
     one = addresses.service_at(f"kubernetes://localhost:{pod.port}/shop/orders", "client1.test", 5.0, None)
     async with closing(one):
         await granted(one, LONG)

@@ -25,8 +25,8 @@ STEPS = 300
 CLIENTS = 3
 BACKENDS: dict[str, tuple[Callable[[], Standin], Callable[[str], LockService]]] = {
     "kubernetes": (KubernetesStandin, lambda url: KubernetesLock(url, "default", "orders")),
-    "consul": (ConsulStandin, lambda url: ConsulLock(url, "orders")),
-    "consul, deleting": (ConsulStandin, lambda url: ConsulLock(url, "orders", behavior="delete")),
+    "consul": (ConsulStandin, lambda url: ConsulLock(url, "orders", lock_delay=0)),
+    "consul, deleting": (ConsulStandin, lambda url: ConsulLock(url, "orders", lock_delay=0, behavior="delete")),
 }
 
 
