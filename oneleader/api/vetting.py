@@ -159,7 +159,8 @@ def _refuse(
 ) -> Vetting:
     options, protocol = plan.options, plan.protocol
     added = ["restarts"] * (options.faults is not None) + ["lost messages"] * (options.network is not None)
-    cause = f" with {join_words(added)}, which real nodes have although the spec's checks do not" if added else ""
+    # The spec may also be violated without the added faults, so they are not named as the cause.
+    scope = f"; this check added {join_words(added)}, because real nodes have them" if added else ""
     advice = (
         f"run `{command}` for details" if protocol.checks else f"run `oneleader prove {quote_path(spec)}` for details"
     )
@@ -167,7 +168,7 @@ def _refuse(
     if run is not None and intended and run.trace.model.sizes not in intended:
         line = format_size_assumption(protocol, intended, run.trace.model.sizes)
         advice += f"; to exclude sizes that you never use, add `{line}`"
-    return Vetting(table, f"{spec} is violated ({format_violation(reason)}){cause}; {advice}", run)
+    return Vetting(table, f"{spec} is violated ({format_violation(reason)}){scope}; {advice}", run)
 
 
 def _list_warnings(result: CheckResult, spec: str, command: str, *, is_quick: bool) -> Iterator[str]:

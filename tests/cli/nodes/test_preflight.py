@@ -114,6 +114,12 @@ def test_generate_adds_the_faults_of_real_nodes(text, violated, tmp_path):
     assert not (tmp_path / "elector").exists()
 
 
+def test_refusal_does_not_blame_the_added_faults():
+    protocol = api.parse(f"{UNSAFE_WITH_TWO_NODES}network: reliable\nfaults: none\ncheck quick: 2 nodes\n")
+    problem = list_warnings(protocol, "mine.elect", refuse_unsafe=False)[-1]
+    assert "with 2 nodes); this check added restarts and lost messages," in problem
+
+
 def replace_checks(checks):
     spec = list_builtin_specs()["production"].read_text(encoding="utf-8")
     return spec[: spec.index("check quick")] + checks
