@@ -8,7 +8,8 @@ from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.search.schedule.checks import Options, explore, plan_models, recall_check, run_check
 from oneleader.modelcheck.source_check.result import SourceMismatchError
-from oneleader.report import collect
+from oneleader.report.checker import Checker
+from oneleader.report.scope import Scope
 from oneleader.sizing.compare import safety
 from oneleader.sizing.compare.check_results import check_size
 from tests.modelcheck.compilation_check.faults_support import FAULTS, SPECS, plant
@@ -33,7 +34,7 @@ def compare_with_lower_bounds(protocol):
 
 
 def report(protocol):
-    list(collect._run_checks(protocol, protocol.checks, collect.choose_method()._replace(options=OPTIONS), [], print))
+    Checker(protocol, OPTIONS.run, Scope(), print, 0).run_checks(protocol.checks)
 
 
 def check_without_time_for_proofs(protocol):

@@ -292,7 +292,8 @@ def test_scenario_states_are_closed_under_successors() -> None:
             all_imposed = {impose_scenario(model, state, side).state for state in states}
             for state in states:
                 for after in search._following(impose_scenario(model, state, side)):
-                    assert isinstance(after, ElectionOutcome) or after.state in all_imposed
+                    if not isinstance(after, ElectionOutcome):  # The network may lose the step's messages as well.
+                        assert after.state._replace(packets=frozenset()) in all_imposed
 
 
 ONLY_FOUNDERS_LEAD = """\
