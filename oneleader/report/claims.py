@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import groupby
+from typing import assert_never
 
 from oneleader.modelcheck.liveness.models.bounded_response_model import has_stricter_timing, list_omitted_causes
 from oneleader.modelcheck.liveness.results import BoundedResponseResult, StaysResult
@@ -89,8 +90,10 @@ def build_claims(evidence: Evidence, table: Table, version: str) -> tuple[Quotab
             standing, text = ClaimStatus.UNKNOWN, _describe_open_cells(evidence.protocol, table)
         case Answer.HOLDS if not has_safety_claim(evidence):
             standing, text = ClaimStatus.CHECKED, _describe_passed_checks(evidence)
-        case _:
+        case Answer.VIOLATED | Answer.HOLDS:
             return claims
+        case _:
+            assert_never(table.answer)
     return (stamp_claim(evidence.protocol, standing, text, version), *claims)
 
 
