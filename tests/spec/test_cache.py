@@ -48,7 +48,7 @@ def test_unwritable_cache_falls_back_to_another_directory(tmp_path: Path, monkey
 
 
 def test_oldest_parser_tables_are_evicted(folder: Path) -> None:
-    others = [folder / f"grammar-{age}.tables" for age in range(parser.MAX_CACHED_TABLES + 1)]
+    others = [folder / f"grammar-{age:016x}.tables" for age in range(parser.MAX_CACHED_TABLES + 1)]
     for age, path in enumerate(others):
         path.touch()
         os.utime(path, (1000 - age, 1000 - age))

@@ -132,6 +132,7 @@ def test_report_check_refuses_a_pdf(tmp_path: Path) -> None:
 
 def test_comparison_and_simulation_are_of_the_configured_cluster(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("oneleader.api.comparing.run_comparison", compare := Mock())
+    monkeypatch.setattr("oneleader.api.comparing.tabulate_comparison", Mock())
     monkeypatch.setattr("oneleader.tools.simulate.campaign.run_campaign", simulate := Mock())
     protocol = api.load("priority")
     given = {"priority": {"node1": 2, "node2": 1, "node3": 1, "node4": 1}}

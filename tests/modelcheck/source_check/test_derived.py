@@ -101,7 +101,7 @@ def test_every_flag_of_a_declaration_is_compared():
         (type(node), field.name): node
         for node in nodes
         for field in fields(node)
-        if isinstance(getattr(node, field.name), bool)
+        if isinstance(getattr(node, field.name), bool) and node is not protocol.source  # The source is the input.
     }
 
     def flip(target, name):

@@ -12,9 +12,11 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
+import msgspec
 import pytest
 
 from oneleader.generated.raft.node import PROCESS
+from oneleader.runtime.lease.mode import ModeNote
 from oneleader.runtime.main import BAD_CONFIG, NO_COMMAND, main
 from oneleader.runtime.node import NodeFailedError
 from oneleader.runtime.process import Name
@@ -166,7 +168,7 @@ def test_command_is_delayed_only_without_the_guarantee(
         async with led_by_the_first(tmp_path, ports) as cluster:
             await eventually_async(lambda: cluster.nodes[1].status().exclusive.in_force)
             if not is_guaranteed:
-                cluster.nodes[1].mode.record_connection(Name("node", 2), has_lease_layer=False)
+                cluster.nodes[1].mode.handle_note(Name("node", 2), msgspec.msgpack.encode(ModeNote(False, True)))
             assert await run_while_leading(cluster.nodes[1], Command(("true",), 0.04), lambda: None) == 0
 
     with caplog.at_level("INFO", logger="oneleader"):
