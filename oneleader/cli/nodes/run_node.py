@@ -143,7 +143,7 @@ def _pin_package(directory: Path) -> bool:
 
 def _evict_packages(cache: Path) -> None:
     """Delete the least recently started packages, except those of running nodes."""
-    for directory in list_oldest(cache.glob("*-" + "[0-9a-f]" * 32), keep=MAX_CACHED_PACKAGES):
+    for directory in list_oldest(cache.glob(f"*-{'[0-9a-f]' * 32}*"), keep=MAX_CACHED_PACKAGES):
         with suppress(OSError):
             descriptor = os.open(directory, os.O_RDONLY)
             try:

@@ -60,7 +60,7 @@ def test_run_evicts_oldest_nodes_unless_they_are_running(tmp_path: Path, monkeyp
     monkeypatch.setattr(command, "emit", lambda *_: GeneratedPackage({"__init__.py": ""}, "", "", 0.0))
     monkeypatch.setattr(command, "MAX_CACHED_PACKAGES", 2)
     running = command.get_cached_package(api.load("raft"), "raft")
-    old, recent = (tmp_path / "nodes" / f"{name}-{'0' * 32}" for name in ("old", "recent"))
+    old, recent = (tmp_path / "nodes" / name.format("0" * 32) for name in ("old-{}-unchecked", "recent-{}"))
     for seconds, directory in enumerate((running, old, recent)):
         (directory / "elector").mkdir(parents=True, exist_ok=True)
         os.utime(directory, (seconds, seconds))

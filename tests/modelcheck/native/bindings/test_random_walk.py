@@ -46,9 +46,8 @@ def test_walks_visit_all_states_of_small_model() -> None:
 def test_walks_find_bug_that_needs_consecutive_maximal_delays(seed: int) -> None:
     text = (ROOT / "spec/broken/consul_lock_delay.elect").read_text(encoding="utf-8")
     # This model has pauses, and would check every property with them.
-    model = models.model(
-        text.replace("until deadline\n", "until deadline, may overlap\n"), (2, 1, 1), {"lock_index": 2}
-    )
+    text = text.replace("until deadline\n", "until deadline, may overlap\n")
+    model = models.model(text, (2, 1, 1), {"lock_index": 2})
     found = walk(compile_walker(model, Reductions(symmetry=True)), Limits(), seed, 40_000)
     assert [hit.checked.name for hit in found.outcome.violations] == ["writes_follow_tokens"]
 
