@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 from bisect import bisect_right
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import lru_cache
 from itertools import chain, combinations_with_replacement, islice, product
 from math import prod
@@ -182,6 +183,12 @@ def is_size_allowed(protocol: Protocol, sizes: tuple[int, ...]) -> bool:
     """Return whether some numbers of processes satisfy the assumptions that only count processes."""
     scope = Scope(make_bare_model(protocol, sizes), make_constant_reader(()), None, {})
     return all(evaluate(item.expression, scope) for item in list_size_assumptions(protocol))
+
+
+def require_allowed_size(protocol: Protocol, sizes: tuple[int, ...]) -> None:
+    """Raise `SpecError` unless `is_size_allowed`."""
+    if not is_size_allowed(protocol, sizes):
+        raise report_unsatisfiable(replace(protocol, assumptions=tuple(list_size_assumptions(protocol))), sizes, [()])
 
 
 def report_unsatisfiable(

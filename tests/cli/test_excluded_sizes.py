@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -144,7 +145,7 @@ def test_lean_export_refuses_the_line_by_name(tmp_path: Path) -> None:
     ],
 )
 def test_default_sizes_of_a_proof_are_allowed_ones(condition: str, sizes: tuple[int | None, ...]) -> None:
-    assert choose_proof_sizes(api.parse(f"{PAIR}assume sized: {condition}\n")) == sizes
+    assert choose_proof_sizes(replace(api.parse(f"{PAIR}assume sized: {condition}\n"), checks=())) == sizes
 
 
 @pytest.mark.parametrize(

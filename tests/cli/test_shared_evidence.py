@@ -11,6 +11,7 @@ from oneleader import api
 from oneleader.modelcheck.base import earlier_runs, jobs
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof import prove
+from oneleader.modelcheck.proof.explain import counterexamples
 from oneleader.modelcheck.proof.explain.saved_violations import (
     InvalidViolationError,
     load_violation,
@@ -166,6 +167,8 @@ def test_comment_repeats_no_search_and_moves_the_lines(monkeypatch):
         return [line for _, line in verdict.coverage.missing], sizes
 
     monkeypatch.setattr("oneleader.api.checking.judge_coverage", lambda _spec, _check, verdict, _: verdict)
+    # The dead code, whose line this test follows, would end the proof.
+    monkeypatch.setattr(counterexamples, "judge_finished_check", lambda verdict, *_: (verdict, None))
     assert run_on(text, "prove", "--nodes", "3,any").returncode == 0
     (line,), sizes = answer(text)
     assert sizes[0]["proof"]["status"] == "proved"

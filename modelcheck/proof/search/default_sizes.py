@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from oneleader.modelcheck.proof.search.attempts import DEFAULT_SIZES
 from oneleader.modelcheck.proof.trusted.scope import MAX_SIZE, expand_size
-from oneleader.modelcheck.semantics.initial_states import is_size_allowed
+from oneleader.modelcheck.semantics.initial_states import is_size_allowed, require_allowed_size
 from oneleader.spec.protocol import Protocol
 
 MAX_LISTED_SIZES = 4
@@ -25,7 +25,13 @@ def choose_sizes(protocol: Protocol, usual: Sequence[int], largest: int = MAX_SI
 
 
 def choose_proof_sizes(protocol: Protocol) -> tuple[int | None, ...]:
-    """Return the default sizes of a proof. None is any number, which adds nothing to a short list of all sizes."""
+    """Return the default sizes of a proof. None is any number, which adds nothing to a short list of all sizes.
+
+    Raises:
+        SpecError: A check has an excluded size, so it could not reveal a violation.
+    """
+    for sizes in (sizes for check in protocol.checks for row in check.rows for sizes in row.sizes):
+        require_allowed_size(protocol, sizes)
     fixed = choose_sizes(protocol, [size for size in DEFAULT_SIZES if size is not None])
     # A fixed size gives the same number to every process type that can have several, so it may miss allowed clusters.
     is_complete = fixed and fixed == _list_allowed(protocol) and expand_size(protocol, None).count(None) == 1
