@@ -85,7 +85,7 @@ def widths(monkeypatch, tmp_path):
 def test_jobs_limits_all_work_of_a_command(name, widths):
     for line in SESSIONS[name]:
         result = run_cli(*shlex.split(line), "--jobs", "1")
-        assert result.returncode in (0, 1), result.stdout + result.stderr
+        assert result.returncode in ((3,) if name == "tune" else (0, 1)), result.stdout + result.stderr
     assert set(widths) == {1}
 
 

@@ -84,8 +84,13 @@ def test_every_entry_point_fails_for_each_kind_of_violation(kind):
     assert not any(Path(name).exists() for name in ("elector", "package", "dist"))
 
 
-@pytest.mark.exhaustive
 @pytest.mark.timeout(3600)
-@pytest.mark.parametrize("path", KNOWN_BUGS, ids=lambda path: path.stem)
-def test_no_entry_point_passes_a_known_bug(path):
-    assert [name for name, status in collect_statuses(path.read_text()).items() if status == 0] == []
+@pytest.mark.parametrize(
+    "text",
+    [
+        pytest.param(BROKEN["two-leaders"], id="two-leaders"),
+        *(pytest.param(path.read_text("utf-8"), id=path.stem, marks=pytest.mark.exhaustive) for path in KNOWN_BUGS),
+    ],
+)
+def test_no_entry_point_passes_a_known_bug(text):
+    assert [name for name, status in collect_statuses(text).items() if status == 0] == []
