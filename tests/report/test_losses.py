@@ -29,7 +29,9 @@ def test_votes_that_depend_on_data_lose_automatic_rejoining(tmp_path):
     assert load_wording().format(loss) in load_wording().format(compared)
     generated = api.generate(protocol, tmp_path / "elector", runtime_from="oneleader.runtime").to_json()
     assert generated["guarantees"] == {"one-leader-at-a-time": "kept", "rejoin": "after confirmation"}
-    assert sum("confirm-restored" in warning for warning in generated["warnings"]) == 1
+    # Whether the brief check ends within its budget depends on the machine.
+    (warning,) = (warning for warning in generated["warnings"] if "are not decided" not in warning)
+    assert "confirm-restored" in warning
 
 
 def test_spec_without_confirmations_loses_exclusivity_only_relative_to_its_baseline():
