@@ -30,7 +30,7 @@ from oneleader.spec.traversal import find_nodes
 MAX_STEPS = 6_000
 """The number of steps that the search for a leader may evaluate."""
 MAX_ELECTION_LENGTH = 400
-"""A lone survivor campaigns for ever, and each of its steps costs more than the last, because its messages pile up."""
+"""A lone survivor never stops campaigning, and its messages pile up, so each step costs more than the last."""
 MAX_STEPS_PER_ROUND = 60
 LOCAL_STEPS = (StepKind.TIMEOUT, StepKind.ACTION, StepKind.INPUT)
 MAX_GOAL_STEPS, MAX_GOAL_LENGTH = 12_000, 90

@@ -64,7 +64,7 @@ def diagnose(trials: Trials, start: Start, faults: LastingFaults) -> Diagnosis:
         return Diagnosis(helpful=helpful, needs=needs)
     has_untimely_escape = not fails(UNTIMELY) or (bool(inputs) and not fails(inputs | UNTIMELY))
     everything = inputs | UNTIMELY | {OLD_MESSAGES}
-    may_repeat = start.old and not trials.cluster.may_lose  # A message that can be lost for good is no aid.
+    may_repeat = start.old and not trials.cluster.may_lose  # Recovery cannot rely on a message that may be lost.
     if not has_untimely_escape and may_repeat and not (fails(ONLY_OLD_MESSAGES) and fails(everything)):
         return Diagnosis(helpful=everything)
     recovers = can_recover(trials, start)

@@ -106,9 +106,9 @@ def describe_livelock(livelock: Livelock, faults: LastingFaults, length: int) ->
     if excuses:
         clauses.append(f"the cluster recovers if {Need(excuses).describe_aids()}, so it does not fail a strict check")
     elif livelock.failed < livelock.total:
-        clauses.append("the others are lucky in their timing, so this is no dead end")
+        clauses.append("the others are lucky in their timing, so the cluster can still recover")
     elif aids:
-        clauses.append(f"the goal is reachable if {Need(aids).describe_aids()}, so this is no dead end")
+        clauses.append(f"the goal is reachable if {Need(aids).describe_aids()}, so the cluster can still recover")
     aftermath: list[str] = []
     with suppress(UndecidedRunError):
         aftermath += describe_future(trials, livelock.outage.run, faults)

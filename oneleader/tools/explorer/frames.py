@@ -83,7 +83,7 @@ def convert_trace(trace: Trace, unjudged: frozenset[str] = frozenset(), *, recor
 
 
 def _build_aftermath(last: Frame, lasting: LastingFaults, reasons: tuple[str, ...]) -> Frame:
-    """Return a frame that is no step: the faults that last after the end of a run, and what then repeats."""
+    """Return the frame after the last step, which shows the lasting faults and the steps that then repeat."""
     down = [str(name) for name in lasting.down]
     faults = [f"{name} is down" for name in down]
     faults += [f"every message from {sender} to {receiver} is lost" for sender, receiver in lasting.cut]
