@@ -104,10 +104,10 @@ def compute_optional_sections(
         world = simulate.build_world(protocol, options)
         simulation = run_campaign(protocol, emitted.files, world, seeds, run.labelled("simulation"))
     if COMPARISON in parts:
-        from oneleader.api.comparing import DEFAULT_NODES, compare
+        from oneleader.api.comparing import choose_default_nodes, compare
         from oneleader.sizing.compare.proofs import collect_proofs
 
-        sizes = nodes or DEFAULT_NODES
+        sizes = nodes or choose_default_nodes(protocol)
         records = read_records(proved.claimed, protocol, sizes) if isinstance(proved, CertificateArchive) else {}
         proofs = collect_proofs(protocol, sizes, records, proved.trace if isinstance(proved, ProverViolation) else None)
         comparison = compare(

@@ -358,7 +358,9 @@ class ComparisonFile(Part):
             "What is proved about every majority of any number of nodes from 2 upward; null if nothing is."
         ),
     ]
-    placements: Annotated[list[PlacementPart], with_description("One entry for each value of `--zones`.")]
+    placements: Annotated[
+        list[PlacementPart], with_description("One entry for each value of `--zones`; none after a safety violation.")
+    ]
     assume: Assumed | UnsetType = UNSET
     timer_advice: TimerAdvicePart | UnsetType = UNSET
     table: Annotated[

@@ -210,10 +210,14 @@ def describe_partitions(comparison: Comparison) -> Iterator[str]:
                 yield f"{name}, {title} {'; '.join(shapes[:MAX_LISTED_PARTITIONS])}{more}"
 
 
-def format_runs(comparison: Comparison, width: int) -> Iterator[str]:
-    """Yield the prover's counterexample, and the run to a dead end with the fewest crashed processes, if any."""
+def format_violations(comparison: Comparison) -> Iterator[str]:
     for trace in (size.violation for size in comparison.of_sizes if size.violation is not None):
         yield from ("", *render_chart(trace).splitlines())
+
+
+def format_runs(comparison: Comparison, width: int) -> Iterator[str]:
+    """Yield the prover's counterexample, and the run to a dead end with the fewest crashed processes, if any."""
+    yield from format_violations(comparison)
     cases = (
         (size, case)
         for size in comparison.of_sizes

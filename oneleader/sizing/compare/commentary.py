@@ -45,12 +45,17 @@ def build_commentary(comparison: Comparison) -> tuple[str, ...]:
     """Return the warnings, followed by a comparison of each size with the next larger one."""
     protocol = comparison.protocol
     lines = list_warnings(comparison)
+    if comparison.is_stopped:
+        return tuple(lines)
     ordered = sorted(comparison.of_sizes, key=lambda size: size.nodes)
     lines += [_compare_sizes(protocol, smaller, larger) for smaller, larger in pairwise(ordered)]
     return tuple(lines)
 
 
 def list_warnings(comparison: Comparison) -> list[str]:
+    if comparison.is_stopped:
+        violated = (size for size in comparison.all_sizes if size.explored.answer is Answer.VIOLATED)
+        return [_describe_violation(comparison.protocol, size) for size in violated]
     unmeasured: dict[str, list[str]] = {}
     for size in (size for size in comparison.of_sizes if size.problem):
         unmeasured.setdefault(size.problem, []).append(format_size(comparison.protocol, size))
@@ -82,13 +87,17 @@ def describe_failed_trials(column: Column) -> str:
     )
 
 
+def _describe_violation(protocol: Protocol, size: SizeResult) -> str:
+    advice = f"run `oneleader {'check' if size.violation is None else 'prove'}` for the counterexample"
+    if size.violated_in_trial:
+        advice = "`oneleader simulate` may find a run that shows it"
+    return f"{format_size(protocol, size)}: the protocol violates a property ({size.explored.reason}); {advice}"
+
+
 def _list_size_warnings(protocol: Protocol, size: SizeResult) -> Iterator[str]:
     name = format_size(protocol, size)
     if size.explored.answer is Answer.VIOLATED:
-        advice = f"run `oneleader {'check' if size.violation is None else 'prove'}` for the counterexample"
-        if size.violated_in_trial:
-            advice = "`oneleader simulate` may find a run that shows it"
-        yield f"{name}: the protocol violates a property ({size.explored.reason}); {advice}"
+        yield _describe_violation(protocol, size)
     for case in size.tolerance.split_brain:
         yield (
             f"{name}: split brain in the partition {describe_scenario(protocol, case.scenario)}: "

@@ -2,6 +2,7 @@
 
 Every cell gets a cheap answer before any gets an expensive one. The cheap stages run only if somebody receives their
 results, so the final results do not depend on them, unless they find a violation that the long searches miss.
+A safety violation ends the plan.
 """
 
 from __future__ import annotations

@@ -8,6 +8,8 @@ from dataclasses import replace
 from functools import cache
 
 from oneleader.modelcheck.fault_tolerance.models import build_scenario_model
+from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
+from oneleader.modelcheck.fault_tolerance.scenarios import ScenarioResult, iter_crash_scenarios
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS, RecoveryProof, split_goal
 from oneleader.modelcheck.search.verdict import Answer
@@ -19,12 +21,15 @@ from oneleader.sizing.compare.quorums import compute_quorum
 from oneleader.sizing.compare.request import Listener, Request
 from oneleader.sizing.compare.result import NOT_PROVED, PROVED, Comparison, ProofStatus, SizeResult
 from oneleader.sizing.compare.sizes import sizes_of
-from oneleader.sizing.compare.tolerance import Tolerance, compute_availability
+from oneleader.sizing.compare.tolerance import Availability, Tolerance, compute_availability
 from oneleader.sizing.compare.trials import SimulationResult, allows_all_trials
 from oneleader.sizing.compare.write_latency import Writes, writes_of
 from oneleader.sizing.compare.zones import Layout, Placement, analyze_placement
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import PropertyKind, Protocol
+from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind, Protocol
+
+NOT_SAFETY = (*LIVENESS_KINDS, PropertyKind.REACHABLE)
+STOPPED = "the comparison stopped at a safety violation"
 
 
 @immutable
@@ -144,11 +149,22 @@ class Record:
         reason = f"{trace.violation.property}: violated after {len(trace)} steps, in a run that the prover found"
         return _mark_violated(check, trace.violation.property, reason), replace(proof, status=NOT_PROVED), trace
 
+    def is_unsafe(self, cells: Cells) -> bool:
+        check = self.judge_safety(cells)[0]
+        others = {claim.name for claim in self.request.protocol.properties if claim.kind in NOT_SAFETY}
+        return check.answer is Answer.VIOLATED and bool(check.violated) and check.violated not in others
+
+    @property
+    def must_stop(self) -> bool:
+        """Whether safety is violated. A report goes on, because its reader has to get the same figures."""
+        return self.request.proofs is None and any(map(self.is_unsafe, self.cells.values()))
+
     def summarize(self, seconds: float = 0.0) -> Comparison:
-        """Return the results so far. Every size must have a fault tolerance."""
-        request = self.request
+        """Return the results so far."""
+        request, is_stopped = self.request, self.must_stop
         sizes = [self._summarize_size(self.cells[nodes]) for nodes in request.nodes]
-        placements = [self._place(layout, self._get_tolerance(sum(layout.counts))) for layout in request.layouts]
+        layouts = () if is_stopped else request.layouts
+        placements = [self._place(layout, self._get_tolerance(sum(layout.counts))) for layout in layouts]
         if self.simulations:
             counts = (*request.nodes, *(sum(layout.counts) for layout in request.layouts))
             simulated = list(zip(counts, self.simulations, strict=True))
@@ -161,14 +177,15 @@ class Record:
                 for placement, trials in zip(placements, self.simulations[len(sizes) :], strict=True)
             ]
         goals = (proof.goal for proof in self.proofs.recovery if proof.size is None and proof.goal in ELECTION_GOALS)
-        return Comparison(
-            request.protocol, request.assumptions, tuple(sizes), seconds, tuple(placements), next(goals, None)
-        )
+        results = tuple(sizes), seconds, tuple(placements), next(goals, None)
+        return Comparison(request.protocol, request.assumptions, *results, is_stopped=is_stopped)
 
     def _get_tolerance(self, nodes: int) -> Tolerance:
         """Return the tolerance. Its searches and proofs may fire any timer, so a livelock leaves it open."""
         cells = self.cells[nodes]
-        assert cells.tolerance is not None
+        if cells.tolerance is None:
+            scenario = next(iter(iter_crash_scenarios(self.request.protocol, cells.sizes)))
+            return Tolerance((ScenarioResult(scenario, Survival.UNKNOWN, (), 0, 0.0, STOPPED),), ())
         stalls = (item for item in cells.timely if item.fails_strictly and item.claim.kind is PropertyKind.RECOVERS)
         if (stall := next(stalls, None)) is None:
             return cells.tolerance.tolerance
@@ -180,11 +197,14 @@ class Record:
 
     def _summarize_size(self, cells: Cells) -> SizeResult:
         model, tolerance = self.build_model(cells.nodes), self._get_tolerance(cells.nodes)
-        availability = compute_availability(
-            self.request.protocol, cells.sizes, tolerance, self.request.assumptions.each
-        )
+        availability = Availability(0.0, 1.0)
+        if cells.tolerance is not None:
+            each = self.request.assumptions.each
+            availability = compute_availability(self.request.protocol, cells.sizes, tolerance, each)
         figures = compute_quorum(model), tolerance, availability, self._sample_writes(cells.nodes)
-        size = SizeResult(cells.nodes, model, *figures, None, None, "", *self.judge_safety(cells), timely=cells.timely)
+        problem = STOPPED if self.must_stop else ""
+        safety = self.judge_safety(cells)
+        size = SizeResult(cells.nodes, model, *figures, None, None, problem, *safety, timely=cells.timely)
         return _add_timely_failure(size)
 
     def _sample_writes_uncached(self, nodes: int) -> Writes | None:

@@ -140,6 +140,8 @@ class Comparison:
     placed_sizes: tuple[SizeResult, ...] = ()
     """The results of each placement, if the placements have different values of a constant."""
     timers: TimerAdvice | None = None
+    is_stopped: bool = False
+    """Whether a safety violation has ended the comparison, which then has no placements and no trials."""
 
     @property
     def all_sizes(self) -> tuple[SizeResult, ...]:
@@ -156,6 +158,8 @@ def merge_comparisons(parts: Sequence[Comparison], nodes: Sequence[int], layouts
     """Combine comparisons that differ in their constants. Each size comes from the first part that has it."""
     if len(parts) == 1:
         return parts[0]
+    if parts[-1].is_stopped:
+        return replace(parts[-1], seconds=sum(part.seconds for part in parts))
     sizes = {size.nodes: size for part in reversed(parts) for size in part.of_sizes}
     placed = {each.layout: (each, part.get_size(each)) for part in parts for each in part.placements}
     return replace(

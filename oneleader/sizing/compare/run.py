@@ -7,6 +7,7 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import replace
 from functools import partial
+from itertools import takewhile
 
 from oneleader.modelcheck.base.jobs import Job, can_fork, start_job
 from oneleader.modelcheck.base.run import POLL_INTERVAL_SECONDS, RunContext, StageRun
@@ -36,7 +37,7 @@ def run_comparison(request: Request, listener: Listener, run: RunContext) -> Com
     _require_bounds(record, request.build_options(record.settings, run))
     runner = _Runner(record, run)
     with record.cleanup:
-        for row in PLAN:
+        for row in takewhile(lambda _: not record.must_stop, PLAN):
             if isinstance(row, SpecStage):
                 runner.try_stage(row)
             else:
@@ -72,7 +73,7 @@ class _Runner:
         waiting, failed, run = list(sizes), [], self._run
         jobs: dict[int, Job[Cells | StageRun]] = {}
         with ExitStack() as cleanup:
-            while waiting or jobs:
+            while (waiting or jobs) and not self._is_refuted_below([*waiting, *jobs]):
                 while waiting and len(jobs) < run.jobs:
                     # The smallest size has the first answer, and the largest ones take longest.
                     nodes = waiting.pop(0 if len(waiting) == len(sizes) else -1)
@@ -90,6 +91,12 @@ class _Runner:
                         del jobs[nodes]
                         failed += [] if job.error is None else [nodes]
         return sorted(failed)
+
+    def _is_refuted_below(self, open_sizes: list[int]) -> bool:
+        """Return whether the comparison has to stop, and no smaller size may still show a simpler violation."""
+        record = self._record
+        unsafe = (nodes for nodes, cells in record.cells.items() if record.is_unsafe(cells))
+        return record.must_stop and min(unsafe) <= min(open_sizes)
 
     def _add(self, result: Cells | StageRun) -> None:
         if isinstance(result, Cells):
@@ -109,7 +116,7 @@ class _Runner:
 def _visit(current: Round, record: Record, nodes: int, emit: Emit, run: RunContext) -> None:
     """Try the stages of a round on one size. `emit` receives its new cells and the log."""
     for stage in current.stages:
-        if stage.applies(record, cells := record.cells[nodes]):
+        if not record.must_stop and stage.applies(record, cells := record.cells[nodes]):
             subject = describe_cluster(record.request.protocol, cells.sizes)
             run.report(f"{subject}: {stage.name}")
             log = time_stage(stage.name, subject, replace(run, on_stage=emit))

@@ -15,7 +15,7 @@ from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.sizing.compare.advice import describe_condition, describe_safety, is_refuted_by_trials, recommend
-from oneleader.sizing.compare.as_table import NOTHING, format_runs, wrap
+from oneleader.sizing.compare.as_table import NOTHING, format_runs, format_violations, wrap
 from oneleader.sizing.compare.columns import Column, list_columns
 from oneleader.sizing.compare.commentary import describe_constants, describe_unmodelled_options, list_warnings
 from oneleader.sizing.compare.evidence import describe_safety_evidence, describe_tolerance_evidence, list_evidence_notes
@@ -95,6 +95,14 @@ def format_tolerance(comparison: Comparison, table_width: int | None = None) -> 
         yield format_row("", lambda column: _format_writes(column, max), "simulated, worst leader zone")
     else:
         yield format_row("write latency, mean", lambda column: _format_writes(column, min), "simulated")
+
+
+def format_refusal(comparison: Comparison, width: int) -> Iterator[str]:
+    """Yield the whole output of a comparison that has stopped at a safety violation."""
+    yield f"{comparison.protocol.title} is unsafe, so its sizes were not compared."
+    yield from format_violations(comparison)
+    for warning in list_warnings(comparison):
+        yield from ("", *wrap(f"{warning}.", width))
 
 
 def format_recommendation(comparison: Comparison, width: int) -> list[str]:

@@ -58,6 +58,15 @@ def test_stored_invariant_replaces_the_samples_and_the_walks():
     assert names == ["known invariants", "model check 3", "tolerance 3"]
 
 
+@pytest.mark.parametrize("jobs", [1, 2])
+@pytest.mark.parametrize("listens", [True, False])
+def test_safety_violation_ends_the_comparison(listens, jobs):
+    document, names = compare(api.load("hosted_lock_does_not_wait"), listens=listens, jobs=jobs)
+    assert (document["exit_status"], document["sizes"][0]["check"]["answer"]) == (1, "violated")
+    assert [(size["evidence"], size["election"]) for size in document["sizes"]] == [("none", None)] * 3
+    assert not [name for name in names if "tolerance" in name]
+
+
 def test_small_model_is_searched_once_and_never_sampled(monkeypatch):
     monkeypatch.setattr(stages, "evaluate_tolerance", evaluated := Mock(wraps=stages.evaluate_tolerance))
     document, names = compare(api.load("raft"), nodes=[2], bounds="term <= 1", prove=False)
