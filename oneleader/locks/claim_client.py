@@ -230,7 +230,12 @@ class ClaimClient(Keeper[int | SlotStatus]):
             await backoff.pause()
 
     async def _update(self, change: Change, witness: int | None = None) -> bool:
-        """Apply `change` atomically. Return False if it returns None."""
+        """Apply `change` atomically. Return False if it returns None.
+
+        Raises:
+            UnavailableError: The store has not answered, or other writes came first for as long as a call may take.
+        """
+        deadline = time.monotonic() + self._calls.timeout
         while True:
             async with self._calls.turn():
                 self._snapshot = snapshot = await self.record.read()
@@ -241,6 +246,8 @@ class ClaimClient(Keeper[int | SlotStatus]):
                     return False
                 if await self._swap(snapshot, (changed or settled).encode(), witness):
                     return changed is not None
+            if time.monotonic() >= deadline:
+                raise UnavailableError(f"other clients kept changing the record for {self._calls.timeout:g} s")
 
     async def _swap(self, expected: Snapshot, text: str, witness: int | None) -> bool:
         if witness is None:

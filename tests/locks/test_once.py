@@ -83,6 +83,18 @@ def test_slot_in_the_future_is_rejected_and_not_used_up(store: Store, name: str)
     assert try_claim(store.url, name).slot == NOON
 
 
+def test_endless_conflicts_end_at_the_timeout(file_url: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    async def lose_the_race(*_: object) -> bool:
+        await asyncio.sleep(0.01)
+        return False
+
+    with monkeypatch.context() as patch:
+        patch.setattr(FileRecord, "swap", lose_the_race)
+        with pytest.raises(UnavailableError):
+            try_claim(file_url, "a", ttl=1, timeout=0.1)
+    assert try_claim(file_url, "a") is not None
+
+
 def test_removed_claims_do_not_reopen_their_slots() -> None:
     claims = JobClaims().claim(0, "slow", now=0, ttl=10, final=False)
     for slot in range(2, 3 * MAX_CLAIMS):
