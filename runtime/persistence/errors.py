@@ -87,10 +87,7 @@ def describe_write_failure(path: Path, error: Exception) -> str:
     code = SYSTEM_CAUSES.get(error.errno or 0) if isinstance(error, OSError) else _primary_code(error)
     name = getattr(error, "sqlite_errorname", type(error).__name__)
     cause = CAUSES.get(code or 0, "the operating system or SQLite reported an error. Fix its cause")
-    return (
-        f"Cannot write the node's state to {path}: {cause}, then restart the node. It does not participate "
-        f"until then. ({name}: {error})"
-    )
+    return f"Cannot write the node's state to {path}: {cause}. ({name}: {error})"
 
 
 def describe_corruption(path: Path, how: str) -> str:

@@ -146,7 +146,7 @@ class NodeRunner:
                         break
                     self._report(node.replica.failure)
                     await stack.aclose()
-                    log.warning("process %d has released %s, and will open it again", os.getpid(), path)
+                    log.warning("process %d has released %s, and reopens it once its disk works", os.getpid(), path)
                     await self._pause(DISK_RETRY_SECONDS)
                     node = await self._take_over(stack)
                 await self._stop.wait()

@@ -57,7 +57,7 @@ def test_rolling_upgrade_and_rollback_keep_tokens_increasing(tmp_path: Path, mon
         token = roll_upgrade(cluster, token, newer, "production")
         assert roll_upgrade(cluster, token, older, "raft") > token
     logs = "".join(path.read_text(encoding="utf-8") for path in tmp_path.glob("node*.log"))
-    assert not re.search("Traceback|frame_dropped|has stopped permanently", logs), logs
+    assert not re.search("Traceback|frame_dropped|this node has stopped", logs), logs
 
 
 def oneleader(folder: Path, *arguments: str) -> Result:

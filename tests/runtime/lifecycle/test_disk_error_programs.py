@@ -98,7 +98,13 @@ def fail_disk(process):
 
 
 def wait_for_log(process, text):
-    assert any(text in line for line in process.stderr)
+    """Return the lines up to the first one with `text`."""
+    lines = []
+    for line in process.stderr:
+        lines.append(line)
+        if text in line:
+            return "".join(lines)
+    pytest.fail(f"the log lacks {text!r}: {lines}")
 
 
 @PROGRAMS
@@ -106,7 +112,8 @@ def test_program_reports_the_error_and_leads_again(host, program):
     process = host.start(program)
     token = int(process.stdout.readline())
     with fail_disk(process):
-        wait_for_log(process, "has released")
+        log = wait_for_log(process, "has released")
+        assert "permanently" not in log and "restart" not in log
         shutil.rmtree(host.data)
         wait_for_log(process, "cannot take over")
         assert [host.get(path)[0] for path in ("/healthz", "/readyz", "/leader", "/status")] == [503, 503, 503, 200]
