@@ -22,11 +22,13 @@ from pathlib import Path
 from typing import Any, Final, Protocol
 
 from oneleader.runtime.persistence.sqlite_version import require_supported_sqlite
+from oneleader.runtime.term import CURRENT_TERM
 
 log = logging.getLogger("oneleader")
 
 MAX_TOKEN: Final = 2**63 - 1
 """The largest integer that a database can store."""
+INTERRUPT_INTERVAL_SECONDS: Final = 0.01
 
 
 class Fenced(Exception):  # noqa: N818 (the manual shows this name)
@@ -294,12 +296,16 @@ def fenced_postgresql(connection: Connection, resource: str, token: int) -> Iter
 
 @contextlib.asynccontextmanager
 async def fenced_postgresql_async(connection: Any, resource: str, token: int) -> AsyncIterator[None]:
-    """Do the same as `fenced_postgresql` with psycopg's `AsyncConnection`, which no other task may use meanwhile."""
+    """Do the same as `fenced_postgresql` with psycopg's `AsyncConnection`, which no other task may use meanwhile.
+
+    If the server does not answer within half of `cleanup` after leadership is lost, this closes the connection, so that
+    the leadership block still ends in time.
+    """
     expect_token(token)
     _require_kind(connection, "fenced_postgresql", is_async=True)
     if connection.autocommit:
         raise ValueError(AUTOCOMMIT)
-    with _use_exclusively(connection):
+    with _use_exclusively(connection), _stop_waiting_after_loss(connection):
         try:
             async with connection.cursor() as cursor:
                 await cursor.execute(POSTGRESQL_ADVANCE, (resource, token))
@@ -310,9 +316,56 @@ async def fenced_postgresql_async(connection: Any, resource: str, token: int) ->
             await connection.execute(STILL_RUNNING)
             await connection.commit()
         except BaseException:
-            with contextlib.suppress(Exception):  # A broken connection's error must not replace a cancellation.
-                await connection.rollback()
+            await _roll_back(connection)
             raise
+
+
+async def _roll_back(connection: Any) -> None:
+    """End a transaction of psycopg. If a statement is left without its reply, only closing the connection does that."""
+    try:
+        with contextlib.suppress(Exception):  # A broken connection's error must not replace a cancellation.
+            await connection.rollback()
+    finally:
+        if _awaits_reply(connection):
+            await connection.close()
+
+
+@contextlib.contextmanager
+def _stop_waiting_after_loss(connection: Any) -> Iterator[None]:
+    """Interrupt psycopg if it keeps a deposed leader waiting.
+
+    When its task is cancelled, psycopg waits for the server to cancel the statement, and a rollback waits for a reply
+    too. A leader often loses both its leadership and its server at once. Only a further cancellation ends those waits.
+    """
+    term, task = CURRENT_TERM.get(), asyncio.current_task()
+    if term is None or task is None:
+        yield
+        return
+    timer: asyncio.TimerHandle | None = None
+
+    def schedule(seconds: float) -> None:
+        nonlocal timer
+        timer = task.get_loop().call_later(seconds, interrupt)
+
+    def interrupt() -> None:
+        from oneleader.runtime.coordination.drivers.postgresql_cancel import start_cancelling  # It needs psycopg.
+
+        if task.cancelling() and _awaits_reply(connection) and task.cancel():
+            start_cancelling(connection.pgconn)  # A statement that kept running would block the next leader.
+            task.uncancel()  # This only repeats a cancellation, which its sender takes back once.
+        schedule(INTERRUPT_INTERVAL_SECONDS)
+
+    term.on_loss.append(begin := lambda: schedule(term.cleanup_seconds / 2))
+    try:
+        yield
+    finally:
+        term.on_loss.remove(begin)
+        if timer is not None:
+            timer.cancel()
+
+
+def _awaits_reply(connection: Any) -> bool:
+    return bool(connection.info.transaction_status.name == "ACTIVE")
 
 
 def _read_token(row: Any) -> int:

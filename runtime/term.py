@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import time
 from collections.abc import Callable
+from contextvars import ContextVar
 from types import TracebackType
 from typing import Any, Protocol
 
@@ -16,6 +17,9 @@ OVERDUE_SECONDS = 5.0
 """Seconds that a leadership block has to finish after cancellation before it is reported as overdue."""
 IMMEDIATE_RETURN_SECONDS = 0.25
 """A leadership block that returns sooner than this probably did not mean to give up leadership."""
+
+CURRENT_TERM: ContextVar[Term | None] = ContextVar("term", default=None)
+"""The term that the current task, or the one that started it, has entered last."""
 
 
 class LeaderNode(Protocol):
@@ -69,6 +73,10 @@ class Term:
         self._cancellations = self._earlier_cancellations = 0
         self.on_interrupt: Callable[[], object] = lambda: self._cancel("leadership is being handed over")
         """Asks the block to end while the node still leads."""
+        self.on_loss: list[Callable[[], object]] = []
+        """Called in the block's event loop when the block is cancelled because leadership was lost."""
+        self.cleanup_seconds = 0.0
+        """The time that the block then has to end, which the node sets."""
         self._entered_at = 0.0
         self.kept = False
         self.token = 0
@@ -98,6 +106,7 @@ class Term:
                 enforce_exit_deadline(self._ends_process_after, lambda: self._node.leads_with(token))
             )
         self._node.watch(self)
+        CURRENT_TERM.set(self)
         self._entered_at = time.monotonic()
         return token
 
@@ -134,6 +143,8 @@ class Term:
             self._cancel("leadership was lost")
             overdue = self._node.loop.call_later(OVERDUE_SECONDS, self._node.overdue, self)
             self._cleanups.callback(overdue.cancel)
+            for callback in tuple(self.on_loss):
+                callback()
         return False
 
     def interrupt(self) -> None:

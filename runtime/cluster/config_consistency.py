@@ -1,10 +1,11 @@
-"""Check that peers use the same timers as this node, and that no two processes share a name.
+"""Check that peers use the same timers and `longest-lease` as this node, and that no two processes share a name.
 
-A problem is logged together with its remedy, and has no other effect.
+A problem is logged together with its remedy. A node that hosts locks also allows for its peers' `longest-lease`.
 """
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Mapping
 from random import Random
 
@@ -24,6 +25,8 @@ class ConfigNote(msgspec.Struct, frozen=True, array_like=True, tag="runs"):
     """A random ID that is chosen when the process starts."""
     timers: tuple[tuple[str, float, float], ...] = ()
     """The name of each timer, with its shortest and longest duration in seconds."""
+    longest_lease: float | None = None
+    """The setting `longest-lease` in seconds. Releases before 0.10.0 neither send nor read it."""
 
 
 RUNS = msgspec.msgpack.Decoder(ConfigNote)
@@ -32,11 +35,15 @@ RUNS = msgspec.msgpack.Decoder(ConfigNote)
 class ConsistencyChecker:
     """Compares each peer's configuration with this node's, and calls `warn` once for each problem."""
 
-    def __init__(self, me: Name, timers: Mapping[str, Timer], random: Random, warn: Callable[[str], None]) -> None:
-        self._me = me
+    def __init__(
+        self, me: Name, timers: Mapping[str, Timer], longest_lease: float, random: Random, warn: Callable[[str], None]
+    ) -> None:
+        self._me, self._longest_lease = me, longest_lease
+        self.longest_leases: dict[Name, float] = {}
+        """The `longest-lease` that each peer of this node's type has announced last."""
         self._timers = {timer.name: (timer.shortest, timer.longest) for timer in timers.values()}
         own = tuple((name, *durations) for name, durations in self._timers.items())
-        self.greeting = msgspec.msgpack.encode(ConfigNote(random.getrandbits(62), own))
+        self.greeting = msgspec.msgpack.encode(ConfigNote(random.getrandbits(62), own, longest_lease))
         self._warn = warn
         self._warned: set[tuple[Name, str]] = set()
         self._runs: dict[Name, list[int]] = {}
@@ -50,6 +57,7 @@ class ConsistencyChecker:
             return
         if peer.kind == self._me.kind:
             self._compare_timers(peer, runs)
+            self._compare_longest_lease(peer, runs.longest_lease)
         seen_runs = self._runs.setdefault(peer, [])
         if runs.run in seen_runs[:-1]:  # a run that had ended could not reappear
             self._warn_once(
@@ -72,6 +80,18 @@ class ConsistencyChecker:
                 peer,
                 f"{peer} uses different timers from {self._me}: {differences}. Use the same [timers] on all nodes, "
                 "or the node with the shortest timeout may campaign against a healthy leader",
+            )
+
+    def _compare_longest_lease(self, peer: Name, theirs: float | None) -> None:
+        if theirs is None or not 0 < theirs < math.inf:
+            self.longest_leases.pop(peer, None)
+            return
+        self.longest_leases[peer] = theirs
+        if theirs != self._longest_lease:
+            self._warn_once(
+                peer,
+                f"{peer} has a `longest-lease` of {theirs:g} s, and {self._me} of {self._longest_lease:g} s. Until all "
+                "nodes agree, a leader grants locks for the shortest value, and a new one first waits for the longest",
             )
 
     def _warn_once(self, peer: Name, message: str) -> None:

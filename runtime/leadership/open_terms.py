@@ -17,8 +17,9 @@ log = logging.getLogger("oneleader")
 class OpenTerms:
     """The entered terms of one node. Each counts as one of its `blocks` until it is removed."""
 
-    def __init__(self, me: Name, blocks: RunningBlocks, withdrawal: Withdrawal) -> None:
+    def __init__(self, me: Name, blocks: RunningBlocks, withdrawal: Withdrawal, cleanup_seconds: float) -> None:
         self._me, self._blocks, self._withdrawal = me, blocks, withdrawal
+        self._cleanup_seconds = cleanup_seconds
         self._tracking: dict[Term, contextlib.ExitStack] = {}
         self.active: list[Term] = []
         """The terms whose blocks are running and have not lost their leadership."""
@@ -42,6 +43,7 @@ class OpenTerms:
             self.is_ending = False
 
     def add(self, term: Term) -> None:
+        term.cleanup_seconds = self._cleanup_seconds
         self.active.append(term)
         self._tracking.setdefault(term, contextlib.ExitStack()).enter_context(self._blocks.track(term.token))
 

@@ -77,6 +77,7 @@ async def assemble_node(
         if reopens is not None:
             node.reopen(wiring, disk, failed)
         node.disk, node.tasks = disk, wiring.tasks
+        node.peers_longest_leases = wiring.consistency.longest_leases
         stack.callback(node.exchange.abandon_inputs)
         disk.writes.on_failure = replica.stop
         node.mode, node.rejoiner, node.admission = wiring.mode, wiring.rejoiner, wiring.admission

@@ -10,6 +10,8 @@ considers itself leader:
   Every lease was therefore requested before the next leader was elected. The spec's `confirmed by` defines what counts
   as an acknowledgement.
 - A new leader grants nothing until the longest lease that an earlier leader may have granted has expired.
+  Nodes may differ in that limit, so a leader grants at most the lowest one that it knows, and waits for the highest.
+  The quorums of a grant and of a later election share a node, whose limit both leaders know from its greeting.
 - A node that loses and regains its quorum in the same term continues its count of grants. A restarted node must only
   lead in a later term. That holds in the Raft spec, where no node votes twice in a term.
 
@@ -66,8 +68,8 @@ _HISTORIES: WeakKeyDictionary[Node, _GrantHistory] = WeakKeyDictionary()
 class Host:
     """Grants locks while one node is leader.
 
-    `longest` is the longest time to live that is granted, in seconds. It must be the same on all nodes of the group. It
-    may be changed only after all of them have been stopped, and reduced only once the old value has elapsed since then.
+    `longest` is the longest time to live that is granted, in seconds. It should be the node's `longest-lease`, which
+    is what the peers allow for.
     """
 
     def __init__(self, node: Node, longest: float) -> None:
@@ -109,7 +111,8 @@ class Host:
         elif self._table is None or self._table.term != token:
             previous = self._history.table
             count = previous.count if previous is not None and previous.term == token else 0
-            self._table = Table(token, self._loop.time() + self._history.longest, count=count)
+            wait_seconds = max((self._history.longest, *self._node.peers_longest_leases.values()))
+            self._table = Table(token, self._loop.time() + wait_seconds, count=count)
             self._history.table = self._table
             if token > MAX_TERM:
                 log.error(
@@ -122,7 +125,7 @@ class Host:
             log.info(
                 "%s will start granting locks in %g s, when any earlier leases have expired",
                 self._node.settings.me,
-                self._history.longest,
+                wait_seconds,
             )
         self._wake()
 
@@ -137,7 +140,7 @@ class Host:
         if not await self._wait_for_quorum(table, arrived_at):
             return Answer(is_host=False)
         self.requests += 1
-        ttl = min(request.time_to_live, self._longest)
+        ttl = min(request.time_to_live, self._longest, *self._node.peers_longest_leases.values())
         now = self._loop.time()
         match request.what:
             case "acquire":

@@ -8,6 +8,7 @@ import sqlite3
 import psycopg
 import pytest
 
+from oneleader import AsyncElection
 from oneleader.runtime.fencing import (
     TABLE,
     Fenced,
@@ -17,8 +18,12 @@ from oneleader.runtime.fencing import (
     fenced_postgresql,
     fenced_postgresql_async,
 )
+from oneleader.runtime.transport.addresses import Address
+from oneleader.testing import AsyncCluster
 from tests.support.postgresql import run_postgresql
+from tests.support.proxy import Proxy
 from tests.support.tools import AIOSQLITE
+from tests.support.waiting import TIMEOUT_SECONDS, eventually_async
 
 pytestmark = pytest.mark.slow
 
@@ -154,3 +159,41 @@ def test_connection_without_commit_is_not_sent_to_the_other_form():
     """That of asyncpg has none."""
     with pytest.raises(TypeError, match="asyncpg"):
         asyncio.run(fenced_postgresql_async(object(), "orders", 1).__aenter__())
+
+
+@pytest.mark.external("postgresql")
+@pytest.mark.parametrize("is_in_statement", [True, False])
+def test_deposed_leader_does_not_wait_for_a_silent_server(is_in_statement, caplog):
+    async def work(election, port, entered):
+        async with await anext(election.leadership()) as token:
+            database = await psycopg.AsyncConnection.connect(host="127.0.0.1", port=port, user="postgres")
+            async with database, fenced_postgresql_async(database, "orders", token):
+                entered.set()
+                await (database.execute("SELECT pg_sleep(1000)") if is_in_statement else asyncio.Event().wait())
+        return asyncio.current_task().cancelling()
+
+    async def run(server):
+        async with (
+            asyncio.timeout(TIMEOUT_SECONDS),
+            Proxy(Address("127.0.0.1", server.port)) as proxy,
+            AsyncCluster(timeout=TIMEOUT_SECONDS) as cluster,
+            AsyncElection(cluster.config("node1")) as election,
+        ):
+            working = asyncio.create_task(work(election, proxy.address.port, entered := asyncio.Event()))
+            await cluster.elect("node1")
+            await entered.wait()
+            await eventually_async(lambda: count_sessions("active") == is_in_statement)
+            proxy.flowing.clear()
+            await cluster.crash("node1")
+            assert await working == 0
+            assert "cancellation failed" not in caplog.text, "psycopg has waited for its own time limit"
+            proxy.flowing.set()
+            await eventually_async(lambda: count_sessions("%") == 0, "the server to release the fence")
+
+    def count_sessions(state):
+        query = "SELECT count(*) FROM pg_stat_activity WHERE backend_xid IS NOT NULL AND state LIKE %s"
+        return observer.execute(query, (state,)).fetchone()[0]
+
+    with run_postgresql() as server, psycopg.connect(server.url, autocommit=True) as observer:
+        observer.execute(TABLE)
+        asyncio.run(run(server))

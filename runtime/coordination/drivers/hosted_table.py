@@ -35,6 +35,7 @@ class Table:
     grants_from: float
     held: dict[str, HeldLock] = field(default_factory=dict)
     count: int = 0
+    _size_after_sweep: int = 0
 
     def acquire(self, lock: str, client: str, time_to_live: float, now: float) -> HeldLock | None:
         """Grant `lock` to `client`. Return None if another client holds it or an earlier host's lease may be live."""
@@ -47,8 +48,15 @@ class Table:
             return None
         if held is None:
             self.count += 1
+            self._sweep(now)
         token = held.token if held is not None else self.term * GRANTS_PER_TERM + self.count
         return self._record_lease(lock, client, token, now + time_to_live)
+
+    def _sweep(self, now: float) -> None:
+        """Drop the expired leases whenever the table has doubled, because nobody may ask for their locks again."""
+        if len(self.held) > 2 * self._size_after_sweep:
+            self.held = {lock: held for lock, held in self.held.items() if held.until > now}
+            self._size_after_sweep = len(self.held)
 
     def renew(self, lock: str, client: str, token: int, time_to_live: float, now: float) -> bool:
         """Restart the lease if `client` still holds `lock` with `token`, and return whether it does."""

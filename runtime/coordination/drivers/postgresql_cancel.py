@@ -23,7 +23,7 @@ class CancellableConnection(psycopg.Connection[Any]):
         if psycopg.capabilities.has_cancel_safe():
             super().cancel_safe(timeout=timeout)
         else:
-            _start_cancelling(self.pgconn).wait(timeout)
+            start_cancelling(self.pgconn).wait(timeout)
 
 
 class AsyncCancellableConnection(psycopg.AsyncConnection[Any]):
@@ -31,10 +31,10 @@ class AsyncCancellableConnection(psycopg.AsyncConnection[Any]):
         if psycopg.capabilities.has_cancel_safe():
             await super().cancel_safe(timeout=timeout)
         else:
-            await _start_cancelling(self.pgconn).wait_async(timeout)
+            await start_cancelling(self.pgconn).wait_async(timeout)
 
 
-def _start_cancelling(pgconn: psycopg.pq.abc.PGconn) -> PortableFuture[None]:
+def start_cancelling(pgconn: psycopg.pq.abc.PGconn) -> PortableFuture[None]:
     """Ask the server to cancel the current query, in a daemon thread. The connection may be closed meanwhile."""
     create = load_function("PQgetCancel", ctypes.c_void_p, ctypes.c_void_p)
     send = load_function("PQcancel", ctypes.c_int, ctypes.c_void_p, ctypes.c_char_p, ctypes.c_int)

@@ -21,9 +21,9 @@ from tests.runtime.node_support import LONG, SECONDS, SHORT, settings
 ONE, TWO, OTHER = Name("node", 0), Name("node", 1), Name("client", 0)
 
 
-def like(warned: list[str], seed: int = 0, shortest: float = 0.15) -> ConsistencyChecker:
+def like(warned: list[str], seed: int = 0, shortest: float = 0.15, longest_lease: float = 10.0) -> ConsistencyChecker:
     timers = {"election": Timer("election", shortest, 0.3), "heartbeat": Timer("heartbeat", 0.05, 0.05)}
-    return ConsistencyChecker(ONE, timers, Random(seed), warned.append)
+    return ConsistencyChecker(ONE, timers, longest_lease, Random(seed), warned.append)
 
 
 def test_timer_mismatch_warns_once() -> None:
@@ -37,6 +37,24 @@ def test_timer_mismatch_warns_once() -> None:
         mine.handle_note(TWO, like([], shortest=0.2).greeting)
     (said,) = warned
     assert "node2 uses different timers from node1: election 200 ms .. 300 ms, not 150 ms .. 300 ms. Use the" in said
+
+
+class EarlierNote(msgspec.Struct, array_like=True, tag="runs"):
+    """The note of release 0.9.0."""
+
+    run: int
+    timers: tuple[tuple[str, float, float], ...] = ()
+
+
+def test_longest_lease_is_compared_unless_a_peer_is_too_old_to_send_it() -> None:
+    warned: list[str] = []
+    mine = like(warned)
+    mine.handle_note(TWO, like([], longest_lease=30.0).greeting)
+    assert (mine.longest_leases, len(warned)) == ({TWO: 30.0}, 1)
+    as_read_earlier = msgspec.msgpack.decode(mine.greeting, type=EarlierNote)
+    assert len(as_read_earlier.timers) == 2
+    mine.handle_note(TWO, msgspec.msgpack.encode(as_read_earlier))
+    assert (mine.longest_leases, len(warned)) == ({}, 1)
 
 
 def test_duplicate_node_process_warns_once() -> None:

@@ -22,6 +22,7 @@ from oneleader.runtime.node import Node, open_node
 from oneleader.runtime.services.lock_hosting import CannotHostError, Host, hosting
 from oneleader.runtime.transport.addresses import Address, parse_address
 from tests.support.ports import free_ports
+from tests.support.waiting import eventually_async
 
 pytestmark = pytest.mark.slow
 
@@ -41,12 +42,14 @@ class Group:
         self.nodes: dict[int, Node] = {}
         self.hosts: dict[int, Host] = {}
 
-    async def open(self, number: int) -> None:
+    async def open(self, number: int, longest: float = LONGEST) -> None:
         name = f"node{number + 1}"
-        config = Config("group", name, str(self.folder / f"{name}.db"), self.members, timers=TIMERS)
+        config = Config(
+            "group", name, str(self.folder / f"{name}.db"), self.members, timers=TIMERS, longest_lease=f"{longest} s"
+        )
         stack = self.stacks[number] = contextlib.AsyncExitStack()
         node = await stack.enter_async_context(open_node(settings_of(config, {"node": PROCESS}), PROCESS))
-        self.hosts[number], _ = await stack.enter_async_context(hosting(node, self.locks[number], LONGEST))
+        self.hosts[number], _ = await stack.enter_async_context(hosting(node, self.locks[number], longest))
         self.nodes[number] = node
 
     async def close(self, number: int) -> None:
@@ -65,11 +68,11 @@ class Group:
 
 
 @contextlib.asynccontextmanager
-async def group(folder: Path) -> AsyncIterator[Group]:
+async def group(folder: Path, longest: tuple[float, ...] = (LONGEST,) * 3) -> AsyncIterator[Group]:
     whole = Group(folder)
     try:
         for number in range(3):
-            await whole.open(number)
+            await whole.open(number, longest[number])
         yield whole
     finally:
         for number in tuple(whole.nodes):
@@ -117,6 +120,27 @@ async def test_new_host_waits_for_previous_leases_to_expire(tmp_path: Path) -> N
         assert second > first
         assert second // GRANTS_PER_TERM > first // GRANTS_PER_TERM, "the term is a later one"
         await asyncio.gather(one.close(), other.close())
+
+
+async def test_nodes_that_disagree_grant_the_shortest_lease_and_wait_for_the_longest(tmp_path: Path) -> None:
+    async with group(tmp_path, (LONGEST, 2 * LONGEST, 3 * LONGEST)) as whole:
+        client, loop = whole.client(), asyncio.get_running_loop()
+        await eventually_async(lambda: all(len(node.peers_longest_leases) == 2 for node in whole.nodes.values()))
+        await granted(client, 30.0)
+        leader, asked = await whole.leader(), loop.time()
+        await whole.close(leader)
+        await granted(client, 30.0)
+        assert loop.time() >= asked + 3 * LONGEST
+        await client.close()
+
+
+def test_table_forgets_expired_locks_that_nobody_asks_for() -> None:
+    table = Table(term=1, grants_from=0.0)
+    kept = table.acquire("kept", "client", 10_000.0, now=0.0)
+    for second in range(5_000):
+        assert table.acquire(f"customer {second}", "client", 10.0, now=second)
+    assert len(table.held) < 30
+    assert table.get_lease("kept", 5_000.0) == kept
 
 
 async def test_partitioned_host_grants_nothing(tmp_path: Path) -> None:
