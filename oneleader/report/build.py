@@ -20,6 +20,7 @@ from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarant
 from oneleader.modelcheck.proof.trusted.solvers import z3_version
 from oneleader.modelcheck.render.layout import count
 from oneleader.modelcheck.render.table_json import convert_table
+from oneleader.modelcheck.search.no_compiler import has_compiler
 from oneleader.modelcheck.search.table import Table
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.report.archive import ENDING
@@ -151,7 +152,7 @@ def report_of(
 
 def _list_tool_versions(extras: Extras) -> Iterator[str]:
     yield z3_version()
-    if find_quick_compiler() is not None:
+    if has_compiler() and find_quick_compiler() is not None:  # TinyCC cannot build the engine.
         yield "TinyCC"
     if extras.comparison is not None:
         with suppress(PackageNotFoundError):

@@ -26,6 +26,7 @@ from oneleader.modelcheck.native.compilation.compiler_process import (
     run_compiler,
     scratch_directory,
 )
+from oneleader.modelcheck.native.compilation.elf import forbid_executable_stack
 from oneleader.modelcheck.native.errors import BuildError
 from oneleader.spec.cache import writable_cache
 from oneleader.spec.immutable import immutable
@@ -44,6 +45,8 @@ FLAGS = (
     "-fno-asynchronous-unwind-tables",
 )
 QUICK_FLAGS = ("-shared", "-w")
+QUICK_PROBE = "".join(f"#include <{name}.h>\n" for name in ("stddef", "stdint", "stdlib", "string")) + "int probe;"
+"""It has the headers of a model, which TinyCC may lack."""
 DISK_FULL_ERRORS = (errno.ENOSPC, errno.EDQUOT)
 
 _owner_threads: dict[Path, int] = {}
@@ -124,9 +127,30 @@ def _describe_cpu() -> str:
 
 
 def find_quick_compiler() -> tuple[str, ...] | None:
-    """Return the command of TinyCC, unless it is not installed or the user has specified a compiler."""
+    """Return the command of TinyCC if it is installed and works, unless the user has specified a compiler."""
+    command = _locate_quick_compiler()
+    return None if command is None or _try_quick_compiler(command) else command
+
+
+def diagnose_quick_compiler() -> str | None:
+    """Return why TinyCC is left unused although it is installed, or None if it is used or not wanted."""
+    command = _locate_quick_compiler()
+    return None if command is None else _try_quick_compiler(command)
+
+
+def _locate_quick_compiler() -> tuple[str, ...] | None:
     path = None if get_requested_compiler() else shutil.which("tcc")
     return None if path is None else (path,)
+
+
+@cache
+def _try_quick_compiler(_command: tuple[str, ...]) -> str | None:
+    """Return why TinyCC cannot build a library that this process loads, or None if it can."""
+    try:
+        load(build_target(Target(QUICK_PROBE, UNOPTIMISED, is_quick=True)))
+    except BuildError as problem:
+        return str(problem)
+    return None
 
 
 def identify_compilers() -> tuple[str, ...]:
@@ -263,7 +287,7 @@ def _load_from_memory(path: Path) -> ctypes.CDLL:
 
 
 def _list_commands(target: Target) -> list[tuple[str, ...]]:
-    return [quick] if target.is_quick and (quick := find_quick_compiler()) else find_compilers()
+    return [quick] if target.is_quick and (quick := _locate_quick_compiler()) else find_compilers()
 
 
 def _try_compilers(target: Target) -> Steps:
@@ -294,6 +318,8 @@ def _compile(target: Target, command: tuple[str, ...]) -> Steps:
             with run_compiler(arguments, log) as process:
                 yield process
             if process.returncode == 0 and built.exists():
+                if target.is_quick:
+                    built.write_bytes(forbid_executable_stack(built.read_bytes()))
                 return library_cache.store(directory, key, built)
             errors = log.read_text(encoding="utf-8", errors="replace")
             reason = (
@@ -303,7 +329,8 @@ def _compile(target: Target, command: tuple[str, ...]) -> Steps:
 
 
 def _cache_key(target: Target, command: tuple[str, ...]) -> str:
-    settings = (_identify_compiler(command), target.level, MAX_LEVEL, *FLAGS, *native_flags(), _describe_cpu())
+    flags = QUICK_FLAGS if target.is_quick else FLAGS
+    settings = (_identify_compiler(command), target.level, MAX_LEVEL, *flags, *native_flags(), _describe_cpu())
     return hashlib.sha256("\0".join((target.text, *settings)).encode()).hexdigest()[:32]
 
 

@@ -101,10 +101,10 @@ def load_tiered(
     first, *later = tiers
     try:
         library = _load_tier(first, run)
-    except CompilationError:
+    except CompilationError as problem:
         if not first.target.is_quick:
             raise
-        # TinyCC may lack the system's headers, or write libraries that the system refuses to load.
+        run.report(f"compiling a model again without TinyCC: {problem}")
         library = _load_tier(replace(first, target=replace(first.target, is_quick=False)), run)
     return library, Optimizer(library, [] if index else later, spent)
 

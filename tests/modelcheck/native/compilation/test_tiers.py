@@ -5,6 +5,8 @@ from __future__ import annotations
 import ctypes
 import os
 import shutil
+import subprocess
+import sys
 import time
 from contextlib import ExitStack
 from dataclasses import replace
@@ -26,6 +28,7 @@ from oneleader.modelcheck.native.compilation.program import Dimensions
 from oneleader.modelcheck.native.compilation.tiers import Optimizer, Tier, load_tiered, offer_build, plan_tiers
 from oneleader.modelcheck.native.generation.emit import emit
 from oneleader.modelcheck.native.generation.emit_context import Goals
+from oneleader.report.build import Extras, _list_tool_versions
 from tests.compiler import needs_compiler
 from tests.modelcheck.native.bindings.search_support import SYMMETRY, oracle
 from tests.modelcheck.native.compilation.blocked_compiler import BlockedCompiler
@@ -126,11 +129,34 @@ def test_first_tier_needs_no_other_build(first_compiler, partial_order):
 
 @pytest.mark.parametrize("script", ["exit 1", 'echo "not a library" > "$4"'], ids=["fails", "cannot be loaded"])
 def test_broken_quick_compiler_falls_back_to_the_usual_one(script, tmp_path, monkeypatch):
+    for variable in ("ONELEADER_CC", "CC"):
+        monkeypatch.delenv(variable, raising=False)
     emitted = unique(emit(oracle(2, 1), Reductions()), script)
     (tmp_path / "tcc").write_text(f"#!/bin/sh\n{script}\n")
     (tmp_path / "tcc").chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     assert search(compile_tiered(emitted)) == search(compile_model(emitted, UNOPTIMISED))
+    assert not plan_tiers(emitted.program)[0].target.is_quick
+    assert build.diagnose_quick_compiler() is not None
+    assert "TinyCC" not in _list_tool_versions(Extras())
+
+
+@pytest.mark.parametrize("first_compiler", ["tcc"], indirect=True)
+def test_model_that_the_quick_compiler_rejects_is_compiled_again_aloud(first_compiler):
+    program = unique(emit(oracle(2, 1), Reductions()), "*/\n#ifdef __TINYC__\n#error\n#endif\n/*").program
+    lines = []
+    load_tiered(program, replace(DEFAULT_RUN, report=lines.append))
+    assert len(lines) == 1 and "TinyCC" in lines[0]
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="it reads /proc")
+@pytest.mark.parametrize("first_compiler", ["tcc"], indirect=True)
+def test_quick_library_leaves_the_stack_unexecutable(first_compiler):
+    path = build.build_target(Target("int data[999]; int f(void) { return ++data[998]; }", UNOPTIMISED, is_quick=True))
+    script = f"import ctypes; assert ctypes.CDLL({str(path)!r}).f() == 1; print(open('/proc/self/maps').read())"
+    maps = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True).stdout
+    assert [line.split()[1] for line in maps.splitlines() if line.endswith("[stack]")] == ["rw-p"]
+    assert "TinyCC" in _list_tool_versions(Extras())
 
 
 def test_chosen_compiler_replaces_the_quick_one(monkeypatch):
