@@ -7,8 +7,8 @@ from contextlib import contextmanager
 from dataclasses import replace
 
 from oneleader.modelcheck.replay.event_models import DEFAULT_BOUND, list_initial_numbers
-from oneleader.modelcheck.scenario.steps import StepTextError, WrittenStep, is_step, parse_step
-from oneleader.modelcheck.search.advice.goal import Goal, parse_goal
+from oneleader.modelcheck.scenario.steps import StepTextError, WrittenStep, index_examples, is_step, parse_step
+from oneleader.modelcheck.search.advice.goal import Goal, merge_goals, parse_goal
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.semantics.model import Model
@@ -57,14 +57,28 @@ def parse_scenario(source: Source, protocol: Protocol) -> Scenario:
             raise StepTextError("a scenario has only one cluster size", "keep one number for each process type")
         if not others:
             raise StepTextError("the scenario has no steps", "add one step or one condition on each further line")
-    model, extended, lines = _build_model(protocol, row), protocol, []
-    for span, text in others:
+    model = _build_model(protocol, row)
+    examples, contents = index_examples(model), dict[str, WrittenStep | Goal]()
+    written = [(span, " ".join(text.split())) for span, text in others]
+    for span, words in written:
         with _locate_errors(source, span):
-            words = " ".join(text.split())
-            content = parse_step(model, words) if is_step(words) else _parse_condition(model, extended, words, source)
-        extended = content.extended if isinstance(content, Goal) else extended
-        lines.append(Line(span, words, content))
-    return Scenario(source, protocol, row, _build_model(extended, row), tuple(lines))
+            if words not in contents:
+                is_condition = not is_step(words)
+                contents[words] = (
+                    _parse_condition(model, protocol, words, source)
+                    if is_condition
+                    else parse_step(model, examples, words)
+                )
+    goals = {words: content for words, content in contents.items() if isinstance(content, Goal)}
+    with _locate_errors(source, first_span):
+        try:
+            extended, merged = merge_goals(protocol, list(goals.values()))
+        except SpecError as error:
+            problem = f"the conditions together exceed a limit: {error.diagnostics[0].message}"
+            raise StepTextError(problem, "write some of them as steps") from None
+    contents |= zip(goals, merged, strict=True)
+    lines = tuple(Line(span, words, contents[words]) for span, words in written)
+    return Scenario(source, protocol, row, _build_model(extended, row), lines)
 
 
 def _iter_lines(text: str) -> Iterator[tuple[Span, str]]:

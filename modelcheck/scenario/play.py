@@ -26,7 +26,7 @@ from oneleader.modelcheck.replay.trace_file import list_constants
 from oneleader.modelcheck.replay.trace_writer import TraceError
 from oneleader.modelcheck.scenario.parsing import Line, Scenario
 from oneleader.modelcheck.scenario.search import NoRun, reach_condition
-from oneleader.modelcheck.scenario.steps import WrittenStep, match_step
+from oneleader.modelcheck.scenario.steps import StepMatcher, WrittenStep
 from oneleader.modelcheck.search.advice.goal import Goal, repeat_in_spec
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.semantics.model import Model, State, StepKind, Successor
@@ -119,6 +119,7 @@ class _Player:
         self._scenario = scenario
         self._model = model
         self._start = self._state = _initialize(model)
+        self._matcher = StepMatcher(model)
         self._steps: list[Successor] = []
         self._kinds: set[StepKind] = set()
         self._idle_lines: list[int] = []
@@ -126,7 +127,8 @@ class _Player:
 
     def play(self) -> Regression:
         model = self._model
-        for item in list_applicable_properties(model, ()):
+        properties = list_applicable_properties(model, ())
+        for item in properties:
             if not item.in_step and is_hit_in_state(model, item, self._start):
                 return self._report_violation(item, "")
         for line in self._scenario.lines:
@@ -134,8 +136,10 @@ class _Player:
                 for step in self._iter_steps(line):
                     before, self._state = self._state, step.state or self._state
                     self._steps.append(step)
-                    self._kinds.add(step.step.kind)
-                    for item in list_applicable_properties(model, self._kinds):
+                    if step.step.kind not in self._kinds:
+                        self._kinds.add(step.step.kind)
+                        properties = list_applicable_properties(model, self._kinds)
+                    for item in properties:
                         if is_hit(model, item, before, step):
                             return self._report_violation(item, f", on line {line.span.line}")
             except _BlockedError as error:
@@ -166,7 +170,7 @@ class _Player:
             yield from self._reach(line.content, line.span.line)
             return
         for _ in range(line.content.repeats):
-            if (step := match_step(self._model, self._state, line.content)) is None:
+            if (step := self._matcher.match(self._state, line.content)) is None:
                 raise _BlockedError("cannot happen")
             if step.beyond is not None:
                 raise _BlockedError(f"exceeds the bound {step.beyond}")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Iterator
 from difflib import get_close_matches
 from fractions import Fraction
@@ -35,6 +36,10 @@ TIME = re.compile(r"([0-9]{1,9}(?:\.[0-9]{1,9})?) ?(ms|s|min) pass(?:es)?")
 ARGUMENTS = re.compile(r"\((.*)\)")
 POSITIVE = "[1-9][0-9]*"
 CHOICE = ", choosing "
+PACKET_STEPS = (StepKind.DELIVER, StepKind.DELIVER_AND_KEEP, StepKind.LOSE)
+
+Examples = dict[str, tuple[str, Step]]
+"""For the text of each step without its arguments, an example and its whole text."""
 
 
 class StepTextError(Exception):
@@ -58,16 +63,19 @@ def is_step(line: str) -> bool:
     return STEP_START.match(line) is not None
 
 
-def parse_step(model: Model, line: str) -> WrittenStep:
-    """Check the words of a step against a model. Raises StepTextError."""
+def index_examples(model: Model) -> Examples:
+    descriptions = ((describe_step(model, step), step) for step in _list_examples(model))
+    return {ARGUMENTS.sub("()", description): (description, step) for description, step in descriptions}
+
+
+def parse_step(model: Model, examples: Examples, line: str) -> WrittenStep:
+    """Check the words of a step against a model and its examples. Raises StepTextError."""
     text = ORIGIN.sub("", line)
     if time := TIME.fullmatch(text):
         return _parse_time(model, Fraction(time[1]) * MILLISECONDS[time[2]])
     if text.startswith("partition:"):
         return _parse_partition(model, text.removeprefix("partition:"))
     action, _, chosen = text.partition(CHOICE)
-    descriptions = ((describe_step(model, step), step) for step in _list_examples(model))
-    examples = {ARGUMENTS.sub("()", description): (description, step) for description, step in descriptions}
     if (outline := ARGUMENTS.sub("()", action)) not in examples:
         similar = [examples[match][0] for match in get_close_matches(outline, examples, n=1)]
         raise StepTextError("the spec has no such step", f"a similar step is `{similar[0]}`" if similar else "")
@@ -127,7 +135,7 @@ def _list_examples(model: Model) -> Iterator[Step]:
         arguments = tuple(_pick_value(model, type_) for _, type_ in message.parameters)
         for sender, receiver in product(chain(*model.names), model.names[model.kind_index[message.receiver]]):
             packet = Packet(message.name, sender, receiver, arguments)
-            for kind in (StepKind.DELIVER, StepKind.DELIVER_AND_KEEP, StepKind.LOSE):
+            for kind in PACKET_STEPS:
                 yield Step(kind, receiver, packet=packet)
 
 
@@ -171,31 +179,54 @@ def _reduce_to_shape(text: str) -> str:
     return re.sub(r"-?\w+", "_", arguments).replace(" ", "")
 
 
-def match_step(model: Model, state: State, written: WrittenStep) -> Successor | None:
-    """Return the result of a step, which may stutter or exceed a bound, or None if it cannot happen.
+class StepMatcher:
+    """Finds written steps in the states of one run. It describes each message once, because a long run has many."""
 
-    If the text leaves it open, a handler makes its first choice, and a message is the oldest of its kind.
-    """
-    numbers = sorted({int(number) for number in re.findall(r"\b[0-9]+\b", written.text)})
-    wanted = _normalize(written.text)
-    matches = []
-    offers = iter_candidate_steps(model, state, partial(combine_arguments, model, numbers))
-    for offer in chain(offers, _iter_implicit_steps(model, state)):
-        text = describe_step(model, offer.step)
-        if wanted in (_normalize(text), _normalize(text.partition(CHOICE)[0])):
-            result = offer.taken()
-            if result.taken or result.failure or offer.step.kind not in (StepKind.ACTION, StepKind.INPUT):
-                matches.append(result)
-    return max(matches, key=lambda match: packet_order(match.step.packet) if match.step.packet else (), default=None)
+    def __init__(self, model: Model) -> None:
+        self._model = model
+        self._known: set[Packet] = set()
+        self._by_text: defaultdict[str, set[Packet]] = defaultdict(set)
+
+    def match(self, state: State, written: WrittenStep) -> Successor | None:
+        """Return the result of a step, which may stutter or exceed a bound, or None if it cannot happen.
+
+        If the text leaves it open, a handler makes its first choice, and a message is the oldest of its kind.
+        """
+        model = self._model
+        numbers = sorted({int(number) for number in re.findall(r"\b[0-9]+\b", written.text)})
+        wanted = _normalize(written.text)
+        packets = self._find_packets(state, _normalize(written.text.partition(CHOICE)[0]))
+        matches = []
+        offers = iter_candidate_steps(model, state, partial(combine_arguments, model, numbers), packets)
+        for offer in chain(offers, _iter_implicit_steps(model, state, packets)):
+            text = describe_step(model, offer.step)
+            if wanted in (_normalize(text), _normalize(text.partition(CHOICE)[0])):
+                result = offer.taken()
+                if result.taken or result.failure or offer.step.kind not in (StepKind.ACTION, StepKind.INPUT):
+                    matches.append(result)
+        return max(
+            matches, key=lambda match: packet_order(match.step.packet) if match.step.packet else (), default=None
+        )
+
+    def _find_packets(self, state: State, text: str) -> set[Packet]:
+        """Return the messages whose delivery or loss has a text. They need not be in flight any longer."""
+        queued = {packet for link in state.links for packet in link.queue}
+        for packet in chain(state.packets - self._known, queued - self._known):
+            self._known.add(packet)
+            for kind in PACKET_STEPS:
+                self._by_text[_normalize(describe_step(self._model, Step(kind, packet.receiver, packet=packet)))].add(
+                    packet
+                )
+        return self._by_text[text]
 
 
-def _iter_implicit_steps(model: Model, state: State) -> Iterator[CandidateStep]:
+def _iter_implicit_steps(model: Model, state: State, packets: set[Packet]) -> Iterator[CandidateStep]:
     """Yield the duplicates and losses of a monotonic message set, which are deliveries and stuttering steps."""
     if not model.network.is_growing_set:
         return
-    for offer in iter_deliveries(model, state):
+    for offer in iter_deliveries(model, state, packets):
         yield offer._replace(step=offer.step._replace(kind=StepKind.DELIVER_AND_KEEP))
-    for packet in state.packets:
+    for packet in state.packets & packets:
         loss = Step(StepKind.LOSE, packet=packet)
         yield CandidateStep(loss, partial(Successor, loss, state, None, None, frozenset(), ()))
 

@@ -77,7 +77,7 @@ class StepCache:
     def _evaluate(self, state: State, step: Step) -> list[Successor]:
         model = self.model
         if step.packet is not None:
-            offers = reference.iter_deliveries(model, state)
+            offers = reference.iter_deliveries(model, state, {step.packet})
         elif step.process is not None and step.kind in LOCAL_KINDS:
             offers = reference.iter_local_steps(model, state, [step.process], reference.repeat_arguments(model, step))
         else:

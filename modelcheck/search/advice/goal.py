@@ -5,7 +5,7 @@ The run may call any input, with arguments within the bounds of the check.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import chain, count, groupby
 
@@ -49,6 +49,8 @@ class Goal:
     extended: Protocol
     processes: tuple[Name, ...] = ()
     """The processes that the expression names."""
+    body: str = ""
+    """The text of the added property after its name, or nothing if the spec declares the goal."""
 
     def get_property(self, model: Model) -> Property:
         return next(claim for claim in model.protocol.properties if claim.name == self.name)
@@ -100,12 +102,8 @@ def parse_goal(protocol: Protocol, text: str, source_name: str, fixed: Beginning
 def _extend_spec(
     protocol: Protocol, text: str, source_name: str, processes: tuple[Name, ...], fixed: Beginning
 ) -> Goal:
-    names = chain(["the_goal"], (f"the_goal_{number}" for number in count(2)))
-    name = next(name for name in names if name not in protocol.source.text + text)
-    spec, head = (
-        f"{protocol.source.text.rstrip()}\n\n",
-        f"reachable {name}: {format_binder(protocol, processes, fixed)}",
-    )
+    name, binder = next(_iter_unused_names(protocol.source.text + text)), format_binder(protocol, processes, fixed)
+    spec, head = f"{protocol.source.text.rstrip()}\n\n", f"reachable {name}: {binder}"
     line = spec.count("\n") + 1
     try:
         extended, _ = typecheck.check(Source(protocol.source.name, f"{spec}{head}{text}\n"))
@@ -114,7 +112,23 @@ def _extend_spec(
         if not own:
             raise
         raise SpecError(Source(source_name, text), own) from None
-    return Goal(text, name, protocol, extended, processes)
+    return Goal(text, name, protocol, extended, processes, binder + text)
+
+
+def _iter_unused_names(text: str) -> Iterator[str]:
+    names = chain(["the_goal"], (f"the_goal_{number}" for number in count(2)))
+    return (name for name in names if name not in text)
+
+
+def merge_goals(protocol: Protocol, goals: Sequence[Goal]) -> tuple[Protocol, list[Goal]]:
+    """Return one spec with all of some goals of `protocol`, and those goals in it. Raises SpecError."""
+    bodies = dict.fromkeys(goal.body for goal in goals if goal.body)
+    if not bodies:
+        return protocol, list(goals)
+    names = dict(zip(bodies, _iter_unused_names(protocol.source.text + " ".join(bodies)), strict=False))
+    added = "".join(f"\n\nreachable {name}: {body}" for body, name in names.items())
+    extended, _ = typecheck.check(Source(protocol.source.name, f"{protocol.source.text.rstrip()}{added}\n"))
+    return extended, [replace(goal, name=names.get(goal.body, goal.name), extended=extended) for goal in goals]
 
 
 def _relocate(diagnostic: Diagnostic, line: int, columns: int) -> Diagnostic:

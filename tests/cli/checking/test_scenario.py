@@ -6,8 +6,10 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.scenario import search
+from oneleader.modelcheck.semantics import reference
 from oneleader.modelcheck.traces.describe import describe_trace
 from oneleader.modelcheck.traces.trace import is_behaviour
+from oneleader.spec.typechecking import typecheck
 from tests.golden import assert_golden
 from tests.paths import ROOT
 from tests.support.commands import run_cli
@@ -246,3 +248,34 @@ def test_recovery_after_a_large_argument_does_not_try_every_call(play, goal, is_
     result = play(spec, "1 node", f"node1: input tell({2**62})")
     assert result.exit_status == 0
     assert any("settles" in note for note in result.outcome.notes) != is_decided
+
+
+CHATTER = RELAY.replace(" if not sent", "").replace("seen < 2", "seen >= 0").replace("value != 9", "value != 0")
+
+
+@pytest.mark.parametrize("network", ["", "network: loss, reordering\n"], ids=["set", "queues"])
+def test_work_grows_no_faster_than_the_steps(play, monkeypatch, network):
+    offers = []
+    make_offers = reference._iter_event_offers
+    monkeypatch.setattr(reference, "_iter_event_offers", lambda *a, **k: offers.append(0) or make_offers(*a, **k))
+
+    def count_offers(rounds):
+        offers.clear()
+        lines = (line.replace("7", str(number + 1)) for number in range(rounds) for line in (WRITE, RECEIVE))
+        spec = CHATTER.replace("value: nat", "value: int 0..99") + network
+        assert play(spec.replace(", write.value <= 2", ""), "3 nodes", *lines).exit_status == 0
+        return len(offers)
+
+    count_offers(1)  # The source check runs only once.
+    counts = {rounds: count_offers(rounds) for rounds in (1, 2, 40)}
+    assert counts[40] - counts[1] == 39 * (counts[2] - counts[1])
+
+
+def test_each_condition_is_checked_apart_from_the_earlier_ones(play, monkeypatch):
+    counts = []
+    check = typecheck.check
+    monkeypatch.setattr(
+        typecheck, "check", lambda source: counts.append(source.text.count("the_goal")) or check(source)
+    )
+    assert play(RELAY, "2 nodes", *(f"node1.seen < {number + 1}" for number in range(20))).exit_status == 0
+    assert sum(counts) <= 3 * 20
