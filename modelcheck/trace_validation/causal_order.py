@@ -1,17 +1,20 @@
 """Replay the recorded steps of several processes in causal (happens-before) order.
 
-Each step follows the earlier steps of its process and the sending of the message that it receives. A *letter* is one
-transmitted message, identified by its sender and a sequence number.
+Each step follows the earlier steps of its process and the sending of the message that it receives.
 """
 
 from __future__ import annotations
 
+import math
 from collections import deque
+from collections.abc import Iterator
 from dataclasses import dataclass, field
+from itertools import chain
 from typing import NamedTuple
 
 from oneleader.modelcheck.semantics.model import Model, Name, StepKind
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN, TOKEN_NEVER_GOES_BACKWARDS
+from oneleader.modelcheck.trace_validation.letters import LetterSet, Outbox, SentMessage, iter_letters
 from oneleader.modelcheck.trace_validation.local_steps import (
     START,
     Event,
@@ -22,6 +25,7 @@ from oneleader.modelcheck.trace_validation.local_steps import (
     StateTable,
     parse_event,
 )
+from oneleader.modelcheck.trace_validation.spool import PICKLED, Log, make_log, make_tuple_codec, skip_repeats
 from oneleader.modelcheck.trace_validation.trace_file import (
     Address,
     History,
@@ -38,6 +42,8 @@ from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
+CACHED_STEPS_PER_PEER = 512
+
 
 @immutable
 class Location:
@@ -47,20 +53,11 @@ class Location:
     line: int
 
 
-class SentMessage(NamedTuple):
-    """A sent message: its receiver, its contents, the index of the sending step, and its position on the link."""
-
-    receiver: Address
-    message: bytes
-    sent_in: int
-    position: int
-
-
 class ReplayedStep(NamedTuple):
     """A replayed step.
 
-    `before` and `after` are state numbers, and `place` is the line number, or None for an inferred step. `letter` is
-    the received message, and `restart` is the fault that precedes a start step.
+    `before` and `after` are state numbers, and `place` is the line number, or None for an inferred step. `sent_in` is
+    the index of the step that sent the received message, and `restart` is the fault that precedes a start step.
     """
 
     process: int
@@ -68,7 +65,7 @@ class ReplayedStep(NamedTuple):
     after: int
     expected: ExpectedResult
     place: int | None
-    letter: SentMessage | None
+    sent_in: int | None
     restart: StepKind | None
 
 
@@ -85,6 +82,7 @@ class Progress:
     address: Address
     index: int
     state: int
+    outbox: Outbox
     run: int = 0
     next_step: int = 0
     next_letter: int = 0
@@ -103,6 +101,14 @@ class Progress:
     @property
     def current(self) -> Run:
         return self.history.runs[self.run]
+
+    @property
+    def has_steps_left(self) -> bool:
+        """Whether the current run has a line that was not replayed."""
+        return self.next_step < self.current.length
+
+    def get_next_line(self) -> Line:
+        return self.current.get_step(self.next_step)
 
     def start_next_run(self) -> None:
         self.run += 1
@@ -132,13 +138,14 @@ class ClusterReplay:
     processes: list[Progress]
     names: dict[Address, Name]
     by_address: dict[Address, int]
-    letters: dict[tuple[Address, int], SentMessage] = field(default_factory=dict)
-    received: set[tuple[Address, int]] = field(default_factory=set)
+    taken: Log[ReplayedStep]
+    max_cached_steps: float
+    """The number of evaluated steps that a process may keep. A variable that counts makes every state new."""
+    received: LetterSet = field(default_factory=LetterSet)
     """The messages received so far. This is needed only if the network does not duplicate."""
     links: dict[tuple[Address, Address], int] = field(default_factory=dict)
     """The number of messages sent on each link."""
     led: dict[int, Name] = field(default_factory=dict)
-    taken: list[ReplayedStep] = field(default_factory=list)
     unmatched_receipts: dict[tuple[int, int], list[Receipt]] = field(default_factory=dict)
     """For each process and run, the received messages that only an unrecorded last step could have sent."""
     waiting: dict[tuple[Address, int], int] = field(default_factory=dict)
@@ -149,6 +156,20 @@ class ClusterReplay:
     """The inferred steps, each as the preceding line and the step's index in `taken`."""
     assumed: list[tuple[Location, str]] = field(default_factory=list)
     """The changes of durable variables that the spec has no step for, each as the preceding line and a description."""
+
+    def find_letter(self, sender: Address, number: int) -> SentMessage | None:
+        index = self.by_address.get(sender)
+        return None if index is None else self.processes[index].outbox.get(number)
+
+    def iter_letters_to(self, progress: Progress, *, newest_first: bool) -> Iterator[SentMessage]:
+        return iter_letters((other.outbox for other in self.processes), progress.address, newest_first=newest_first)
+
+    def trim_caches(self, progress: Progress) -> None:
+        """Empty all caches if that of a process is full. Earlier state numbers cannot be compared with later ones."""
+        if len(progress.local.known) > self.max_cached_steps:
+            for other in self.processes:
+                other.local.known.clear()
+                other.local.states.forget()
 
 
 class StepNotAllowedError(Exception):
@@ -177,24 +198,26 @@ def start_replay(
     protocol: Protocol, traces: Traces, earlier: ClusterReplay | None = None, outside: frozenset[str] = frozenset()
 ) -> ClusterReplay:
     """Create the initial replay state, reusing the step caches of an `earlier` one with the same protocol and sizes."""
+    storage = traces.storage
     if earlier is not None:
-        processes = []
-        for history, previous in zip(traces.histories, earlier.processes, strict=True):
-            local = previous.local
-            processes.append(Progress(history, local, previous.address, previous.index, local.get_initial_state()))
-        return ClusterReplay(earlier.model, processes, earlier.names, earlier.by_address, outside=earlier.outside)
-    model = build_cluster_model(protocol, traces.sizes, traces.founders, traces.given)
-    names = map_addresses(model)
-    states = {kind.name: StateTable() for kind in protocol.kinds}
-    processes = []
-    for index, history in enumerate(traces.histories):
-        kind_name = history.process.kind
-        local = LocalSteps(model, history.process, states[kind_name], names, traces.changes.get(kind_name))
-        processes.append(
-            Progress(history, local, (history.process.kind, history.process.number), index, local.get_initial_state())
+        model, names, outside = earlier.model, earlier.names, earlier.outside
+        caches = [progress.local for progress in earlier.processes]
+    else:
+        model = build_cluster_model(protocol, traces.sizes, traces.founders, traces.given)
+        names = map_addresses(model)
+        states = {kind.name: StateTable(make_log(storage, PICKLED)) for kind in protocol.kinds}
+        traced = (history.process for history in traces.histories)
+        caches = [LocalSteps(model, name, states[name.kind], names, traces.changes.get(name.kind)) for name in traced]
+    processes = [
+        Progress(
+            history, local, (local.name.kind, local.name.number), index, local.get_initial_state(), Outbox(storage)
         )
+        for index, (history, local) in enumerate(zip(traces.histories, caches, strict=True))
+    ]
     by_address = {progress.address: progress.index for progress in processes}
-    return ClusterReplay(model, processes, names, by_address, outside=outside)
+    taken = make_log(storage, make_tuple_codec(ReplayedStep._make))
+    max_cached_steps = math.inf if storage is None else CACHED_STEPS_PER_PEER * len(processes)
+    return ClusterReplay(model, processes, names, by_address, taken, max_cached_steps, outside=outside)
 
 
 # Steps ---------------------------------------------------------------------------------------------------------------
@@ -210,13 +233,12 @@ def advance(replay: ClusterReplay, progress: Progress, ready: deque[int]) -> Non
         InvalidTraceError: A line refers to something that the protocol does not have.
     """
     run = progress.current
-    steps = run.steps
     local = progress.local
     letter: SentMessage | None
     try:
-        while progress.next_step < len(steps):
+        while progress.next_step < run.length:
             at = progress.next_step
-            line = steps[at]
+            line = run.log[run.start + at]
             if line.step != at + 1:
                 raise StepNotAllowedError(
                     progress.index, f"the line is numbered as step {line.step} of its run, but it is step {at + 1}"
@@ -224,14 +246,17 @@ def advance(replay: ClusterReplay, progress: Progress, ready: deque[int]) -> Non
             sender = line.sender
             if sender is None or line.letter is None or sender[0] in replay.outside:
                 letter = None
-            elif (letter := replay.letters.get((sender, line.letter))) is None:
+            elif (letter := replay.find_letter(sender, line.letter)) is None:
                 replay.waiting[sender, line.letter] = progress.index
                 return
             event = _begin_run(replay, progress, line) if at == 0 else parse_event(line, False)
             if letter is not None:
                 _check_delivery(replay, progress, line, letter)
             before = progress.state
-            expected = local.known.get((before, event)) or local.evaluate_event(before, event)
+            expected: ExpectedResult | str | None = local.known.get((before, event))
+            if expected is None:
+                replay.trim_caches(progress)
+                expected = local.evaluate_event(before, event)
             if isinstance(expected, str):
                 raise StepNotAllowedError(progress.index, expected)
             if local.intern_recorded_state(bytes(line.state)) != expected.after:
@@ -258,17 +283,19 @@ def _begin_run(replay: ClusterReplay, progress: Progress, line: Line) -> Event:
         raise StepNotAllowedError(progress.index, "the process restarts, but the spec's faults do not allow that")
     if (recorded_event := parse_event(line, True)) != START:
         return recorded_event
-    recorded = progress.local.intern_recorded_state(bytes(line.state))
 
     def fits(beginning: FirstStep) -> bool:
+        replay.trim_caches(progress)
+        recorded = progress.local.intern_recorded_state(bytes(line.state))
         expected = progress.local.evaluate_event(beginning.state, beginning.event)
         return isinstance(expected, ExpectedResult) and expected.after == recorded
 
     fitting = next(filter(fits, possible), None)
     # A node runs with an empty or old state file until a peer recognizes it.
     if fitting is None and any(run.is_rejoined for run in progress.history.runs[progress.run :]):
-        earlier = {taken.after for taken in replay.taken if taken.process == progress.index}
-        for state in map(progress.local.keep_durable, (progress.local.get_initial_state(), *sorted(earlier))):
+        earlier = (taken.after for taken in replay.taken if taken.process == progress.index)
+        states = chain([progress.local.get_initial_state()], skip_repeats(earlier, lambda state: state))
+        for state in map(progress.local.keep_durable, states):
             if fits(FirstStep(None, state, START)):
                 return _assume_state(replay, progress, state, "starts with an empty or old state, and rejoins later")
     progress.restart, progress.state, event = fitting or possible[0]
@@ -360,9 +387,9 @@ def record_send(replay: ClusterReplay, progress: Progress, sent: Sent, ready: de
         position = replay.links.get((progress.address, receiver), 0)
         replay.links[progress.address, receiver] = position + 1
     key = progress.address, progress.next_letter
-    if key in replay.letters:
+    if progress.outbox.get(progress.next_letter) is not None:
         raise StepNotAllowedError(progress.index, f"message {progress.next_letter} was already sent")
-    replay.letters[key] = SentMessage(receiver, message, len(replay.taken), position)
+    progress.outbox.add(SentMessage(*key, receiver, message, len(replay.taken), position))
     if replay.waiting and (waits := replay.waiting.pop(key, None)) is not None:
         ready.append(waits)
     progress.next_letter += 1
@@ -380,7 +407,8 @@ def take(
 
     Raises TokenConflictError if that violates a token property.
     """
-    taken = ReplayedStep(progress.index, before, expected.after, expected, place, letter, progress.restart)
+    sent_in = None if letter is None else letter.sent_in
+    taken = ReplayedStep(progress.index, before, expected.after, expected, place, sent_in, progress.restart)
     if expected.token is not None and expected.token != progress.highest_token:
         if (error := find_token_conflict(replay, progress, expected.token)) is not None:
             raise TokenConflictError(*error, taken)

@@ -12,6 +12,7 @@ from oneleader.modelcheck.semantics.handlers import EventEffect, on_packet, on_r
 from oneleader.modelcheck.semantics.likely_arguments import combine_arguments, list_nearby_numbers
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState, State, Step, StepKind
 from oneleader.modelcheck.semantics.reference import crash_process, get_leader_token, process_at_first
+from oneleader.modelcheck.trace_validation.spool import Log
 from oneleader.modelcheck.trace_validation.trace_file import (
     Address,
     InvalidValueError,
@@ -61,9 +62,12 @@ class ExpectedResult:
 
 @dataclass
 class StateTable:
-    """An interning table that numbers the states of one process type."""
+    """An interning table that numbers the states of one process type.
 
-    values: list[ProcessState] = field(default_factory=list)
+    After `forget`, the old numbers stay valid, but their states get new ones.
+    """
+
+    values: Log[ProcessState] = field(default_factory=list)
     by_value: dict[ProcessState, int] = field(default_factory=dict)
     by_text: dict[bytes, int] = field(default_factory=dict)
 
@@ -72,6 +76,10 @@ class StateTable:
         if index == len(self.values):
             self.values.append(state)
         return index
+
+    def forget(self) -> None:
+        self.by_value.clear()
+        self.by_text.clear()
 
 
 @dataclass

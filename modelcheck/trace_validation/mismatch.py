@@ -12,7 +12,6 @@ from oneleader.modelcheck.trace_validation.causal_order import (
     Location,
     Progress,
     ReplayedStep,
-    SentMessage,
     StepNotAllowedError,
 )
 from oneleader.modelcheck.trace_validation.local_steps import ExpectedResult
@@ -57,7 +56,7 @@ def explain_rejection(replay: ClusterReplay, problem: StepNotAllowedError) -> Re
     """Build the full explanation of a rejected step."""
     progress = replay.processes[problem.process]
     place = problem.place or progress.place()
-    line = next(s for at, s in enumerate(progress.current.steps) if progress.current.line_of(at) == place.line)
+    line = next(s for at, s in enumerate(progress.current.iter_steps()) if progress.current.line_of(at) == place.line)
     trace, places = _find_causal_past(replay, progress, line)
     try:
         recorded = _describe_recorded(replay, progress, line)
@@ -140,12 +139,12 @@ def _list_enabled(replay: ClusterReplay, progress: Progress) -> Iterator[str]:
         _describe_step(replay, progress, expected) for expected in progress.local.iter_local_steps(progress.state)
     ]
     tried = set()
-    for (sender, _), letter in reversed(replay.letters.items()):
+    for letter in replay.iter_letters_to(progress, newest_first=True):
         if len(descriptions) > MAX_LISTED_STEPS:
             break
-        if letter.receiver == progress.address and (sender, letter.message) not in tried:
-            tried.add((sender, letter.message))
-            expected = progress.local.evaluate_event(progress.state, (sender, letter.message))
+        if (event := (letter.sender, letter.message)) not in tried:
+            tried.add(event)
+            expected = progress.local.evaluate_event(progress.state, event)
             descriptions += [_describe_step(replay, progress, expected)] if isinstance(expected, ExpectedResult) else []
     yield from descriptions[:MAX_LISTED_STEPS]
     if len(descriptions) > MAX_LISTED_STEPS:
@@ -176,9 +175,9 @@ def _find_causal_past(
 ) -> tuple[Trace, tuple[Location | None, ...]]:
     """Return the last steps that causally precede the rejected one, as a trace and their locations."""
     frontier = {progress.index: len(replay.taken)}
-    letter = None if line.sender is None else replay.letters.get((line.sender, line.letter or 0))
+    letter = None if line.sender is None else replay.find_letter(line.sender, line.letter or 0)
     if letter is not None and line.sender is not None:
-        _add_dependency(frontier, replay.by_address[line.sender], letter)
+        _add_dependency(frontier, replay.by_address[line.sender], letter.sent_in)
     kept: list[ReplayedStep] = []
     states: dict[int, int] = {}
     for at in range(len(replay.taken) - 1, -1, -1):
@@ -192,9 +191,9 @@ def _find_causal_past(
             states[taken.process] = taken.after
             if len(states) == len(replay.processes):
                 break
-        if taken.letter is not None and taken.expected.step.packet is not None:
+        if taken.sent_in is not None and taken.expected.step.packet is not None:
             sender = taken.expected.step.packet.sender
-            _add_dependency(frontier, replay.by_address[sender.kind, sender.number], taken.letter)
+            _add_dependency(frontier, replay.by_address[sender.kind, sender.number], taken.sent_in)
     kept.reverse()
     model = _shrink_model(replay)
     begun = {replay.processes[index].history.process: state for index, state in states.items()}
@@ -228,8 +227,8 @@ def _find_causal_past(
     return Trace(model, start, tuple(steps), begins="before these steps"), places
 
 
-def _add_dependency(frontier: dict[int, int], sender: int, letter: SentMessage) -> None:
-    frontier[sender] = max(frontier.get(sender, -1), letter.sent_in)
+def _add_dependency(frontier: dict[int, int], sender: int, sent_in: int) -> None:
+    frontier[sender] = max(frontier.get(sender, -1), sent_in)
 
 
 def with_process(replay: ClusterReplay, state: State, name: Name, process: ProcessState) -> State:

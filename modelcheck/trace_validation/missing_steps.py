@@ -20,12 +20,13 @@ from oneleader.modelcheck.trace_validation.causal_order import (
     Location,
     Progress,
     Receipt,
-    SentMessage,
     find_token_conflict,
     record_send,
     take,
 )
+from oneleader.modelcheck.trace_validation.letters import LetterSet, SentMessage
 from oneleader.modelcheck.trace_validation.local_steps import ExpectedResult
+from oneleader.modelcheck.trace_validation.spool import skip_repeats
 from oneleader.modelcheck.trace_validation.trace_file import (
     Address,
     History,
@@ -48,7 +49,7 @@ def collect_unmatched_receipts(replay: ClusterReplay) -> None:
         )
     for progress in replay.processes:
         for run in progress.history.runs:
-            for at, line in enumerate(run.steps):
+            for at, line in enumerate(run.iter_steps()):
                 if line.sender is None or line.letter is None or not line.message:
                     continue
                 if line.sender[0] in replay.outside and line.sender in replay.names:
@@ -87,7 +88,7 @@ def _find_sending_runs(history: History, letter: int, runs: list[tuple[int, int,
     if position >= 0 and letter - runs[position][1] < MAX_MESSAGES_PER_STEP:
         yield runs[position][2]
         return
-    yield from [number for number, run in enumerate(history.runs) if not run.steps][:1]
+    yield from [number for number, run in enumerate(history.runs) if not run.length][:1]
 
 
 def needs_unrecorded_step(replay: ClusterReplay, progress: Progress) -> bool:
@@ -102,14 +103,14 @@ def is_consistent_restart(progress: Progress, state: int, run: int, has_started:
     later = run + 1
     if later == len(progress.history.runs) or progress.history.runs[later].is_rejoined:
         return True
-    steps = progress.history.runs[later].steps
+    first = progress.history.runs[later].first
     after = [start.after for _, start in _iter_starts(progress, state, has_started)]
-    if not steps:  # The run may have ended before it did anything, or before its start was recorded.
+    if first is None:  # The run may have ended before it did anything, or before its start was recorded.
         return is_consistent_restart(progress, state, later, has_started) or any(
             is_consistent_restart(progress, each, later, True) for each in after
         )
     try:
-        recorded = progress.local.intern_recorded_state(bytes(steps[0].state))
+        recorded = progress.local.intern_recorded_state(bytes(first.state))
     except InvalidValueError:
         return True  # The error is reported when that line is replayed.
     return not after or recorded in after
@@ -125,27 +126,26 @@ def _iter_starts(progress: Progress, state: int, has_started: bool) -> Iterator[
 def infer_missing_step(replay: ClusterReplay, progress: Progress, ready: deque[int]) -> bool:
     """Infer and replay an unrecorded step that explains the evidence. Return whether there is one."""
     receipts = replay.unmatched_receipts.get((progress.index, progress.run), [])
-    candidates: list[tuple[ExpectedResult, int, StepKind | None, tuple[Address, int] | None]] = []
+    candidates: list[tuple[ExpectedResult, int, StepKind | None, SentMessage | None]] = []
     may_skip_receivers = bool(replay.model.network.loss and find_founder_variables(replay.model.protocol))
     # A node that rejoins later may start from an empty or old state, which says nothing about the unrecorded step.
     may_lose_state = bool(receipts) and any(run.is_rejoined for run in progress.history.runs[progress.run + 1 :])
-    inconsistent: list[tuple[ExpectedResult, int, StepKind | None, tuple[Address, int] | None]] = []
-    for restart, expected, key in _iter_candidates(replay, progress):
+    inconsistent: list[tuple[ExpectedResult, int, StepKind | None, SentMessage | None]] = []
+    for restart, expected, letter in _iter_candidates(replay, progress):
         first = (_match_partial_sends if may_skip_receivers else _first_letter)(replay, progress, expected, receipts)
         if first is not None and is_consistent_restart(progress, expected.after, progress.run, True):
-            candidates.append((expected, first, restart, key))
             if expected.token is None or find_token_conflict(replay, progress, expected.token) is None:
-                candidates = candidates[-1:]
+                candidates = [(expected, first, restart, letter)]
                 break
+            candidates = candidates or [(expected, first, restart, letter)]
         elif first is not None and may_lose_state:
-            inconsistent.append((expected, first, restart, key))
+            inconsistent = inconsistent or [(expected, first, restart, letter)]
     if not (candidates := candidates or inconsistent):
         return False
-    expected, progress.next_letter, progress.restart, key = candidates[0]
-    letter = None if key is None else replay.letters[key]
-    if key is not None and letter is not None:
-        replay.received.add(key)
-        progress.last_from[key[0]] = letter.position, progress.run
+    expected, progress.next_letter, progress.restart, letter = candidates[0]
+    if letter is not None:
+        replay.received.add((letter.sender, letter.number))
+        progress.last_from[letter.sender] = letter.position, progress.run
     by_number = {receipt.number: receipt for receipt in receipts}
     if may_skip_receivers:
         for progress.next_letter, receipt in sorted(by_number.items()):
@@ -163,7 +163,7 @@ def infer_missing_step(replay: ClusterReplay, progress: Progress, ready: deque[i
 
 
 def _last_line(progress: Progress) -> Location:
-    return Location(progress.history.file, progress.current.line_of(len(progress.current.steps) - 1))
+    return Location(progress.history.file, progress.current.line_of(progress.current.length - 1))
 
 
 def _first_letter(
@@ -215,32 +215,23 @@ def _is_sent(replay: ClusterReplay, progress: Progress, expected: ExpectedResult
 
 def _iter_candidates(
     replay: ClusterReplay, progress: Progress
-) -> Iterator[tuple[StepKind | None, ExpectedResult, tuple[Address, int] | None]]:
+) -> Iterator[tuple[StepKind | None, ExpectedResult, SentMessage | None]]:
     """Yield the steps that could follow a run's last line: timeouts, inputs, actions and deliveries.
 
     For a run without lines, yield the possible starts instead.
     """
-    if not progress.current.steps:
+    if not progress.current.length:
         yield from (
             (restart, expected, None)
             for restart, expected in _iter_starts(progress, progress.state, progress.has_started)
         )
         return
     yield from ((None, expected, None) for expected in progress.local.iter_local_steps(progress.state))
-    recorded = {(line.sender, line.letter) for run in progress.history.runs for line in run.steps}
-    tried: set[tuple[Address, bytes]] = set()
-    for key, letter in list(replay.letters.items()):
-        if letter.receiver != progress.address or (key[0], letter.message) in tried:
-            continue
-        if not replay.model.network.duplication and (key in recorded or key in replay.received):
-            continue
-        if not replay.model.network.reordering and not _is_deliverable(replay, progress, key[0], letter):
-            continue
-        tried.add((key[0], letter.message))
-        if isinstance(
-            expected := progress.local.evaluate_event(progress.state, (key[0], letter.message)), ExpectedResult
-        ):
-            yield None, expected, key
+    for letter in skip_repeats(_iter_deliverable(replay, progress), lambda letter: (letter.sender, letter.message)):
+        replay.trim_caches(progress)
+        expected = progress.local.evaluate_event(progress.state, (letter.sender, letter.message))
+        if isinstance(expected, ExpectedResult):
+            yield None, expected, letter
     for numbers in _guess_arguments(replay, progress) if find_nat_parameters(replay.model.protocol) else ():
         yield from ((None, expected, None) for expected in progress.local.iter_local_steps(progress.state, numbers))
 
@@ -251,14 +242,25 @@ def _guess_arguments(replay: ClusterReplay, progress: Progress) -> Iterator[list
     An argument leaves its evidence in a message or in the next recorded state, as it is or added to another number.
     """
     texts = [receipt.message for receipt in replay.unmatched_receipts.get((progress.index, progress.run), [])]
-    texts += [bytes(run.steps[0].state) for run in progress.history.runs[progress.run + 1 :] if run.steps][:1]
+    texts += [bytes(run.first.state) for run in progress.history.runs[progress.run + 1 :] if run.first is not None][:1]
     known = list_nearby_numbers(progress.local.states.values[progress.state], list_literals(replay.model.protocol))
     evidence = set(iter_numbers([msgspec.json.decode(text) for text in texts if text]))
     yield sorted({*known, *evidence})
     yield sorted({*known, *(abs(number + sign * other) for number in evidence for other in known for sign in (1, -1))})
 
 
-def _is_deliverable(replay: ClusterReplay, progress: Progress, sender: Address, letter: SentMessage) -> bool:
-    """Return whether a FIFO link may deliver a message now."""
-    last, _ = progress.last_from.get(sender, (-1, progress.run))
-    return last <= letter.position and (replay.model.network.loss or letter.position <= last + 1)
+def _iter_deliverable(replay: ClusterReplay, progress: Progress) -> Iterator[SentMessage]:
+    """Yield the messages that the network may deliver to a process now, from the oldest."""
+    network, recorded = replay.model.network, LetterSet()
+    for run in () if network.duplication else progress.history.runs:
+        for line in run.iter_steps():
+            if line.sender is not None and line.letter is not None:
+                recorded.add((line.sender, line.letter))
+    for letter in replay.iter_letters_to(progress, newest_first=False):
+        key = letter.sender, letter.number
+        last, _ = progress.last_from.get(letter.sender, (-1, progress.run))
+        is_in_order = last <= letter.position and (network.loss or letter.position <= last + 1)
+        if (network.reordering or is_in_order) and (
+            network.duplication or not (key in recorded or key in replay.received)
+        ):
+            yield letter

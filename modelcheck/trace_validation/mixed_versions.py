@@ -15,7 +15,9 @@ import msgspec
 
 from oneleader.modelcheck.semantics.model import Model, Name
 from oneleader.modelcheck.semantics.reference import process_at_first
+from oneleader.modelcheck.trace_validation.spool import MAX_REMEMBERED, make_log
 from oneleader.modelcheck.trace_validation.trace_file import (
+    LINES,
     History,
     InvalidTraceError,
     InvalidValueError,
@@ -49,6 +51,8 @@ class Side:
         """Translate a recorded step to the mixed-cluster spec. Raises InvalidValueError."""
         key = name, bytes(line.state)
         if key not in self.states:
+            if len(self.states) == MAX_REMEMBERED:
+                self.states.clear()
             self.states[key] = self._translate_state(*key)
         renaming = self.renaming
         line = msgspec.structs.replace(line, state=self.states[key])
@@ -117,15 +121,15 @@ def merge_versions(cluster: MixedCluster, traces: Traces) -> Traces:
     old, new = build_sides(cluster, traces.sizes, traces.founders)
 
     def translate(history: History) -> History:
-        runs = []
+        runs, log = [], make_log(traces.storage, LINES)
         for run in history.runs:
             side = old if run.of_other else new
-            steps = list[Line]()
+            runs.append(translated := replace(run, log=log))
             try:
-                steps.extend(side.translate_line(history.process, line) for line in run.steps)
+                for line in run.iter_steps():
+                    translated.append(side.translate_line(history.process, line))
             except InvalidValueError as error:
-                raise InvalidTraceError(history.file, run.line_of(len(steps)), str(error)) from None
-            runs.append(replace(run, steps=steps))
+                raise InvalidTraceError(history.file, run.line_of(translated.length), str(error)) from None
         return replace(history, runs=tuple(runs))
 
     return replace(traces, histories=tuple(map(translate, traces.histories)), changes=map_switch_actions(cluster))

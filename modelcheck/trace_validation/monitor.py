@@ -6,6 +6,7 @@ from collections import deque
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
+from itertools import islice
 from typing import NamedTuple
 
 from oneleader.modelcheck.semantics.handlers import EventEffect, on_packet, on_request, on_start, on_timeout
@@ -93,8 +94,8 @@ class Monitor:
         try:
             if line.step == 1:
                 last = runs[-1] if runs else None
-                runs.append(Run(last.header + len(last.steps) + 1 if last is not None else 1))
-            runs[-1].steps.append(line)
+                runs.append(Run(last.header + last.length + 1 if last is not None else 1))
+            runs[-1].append(line)
             if line.step == 1 and len(runs) > 1:
                 self._start_next_run(progress)
             advance(replay, progress, deque())
@@ -119,7 +120,7 @@ class Monitor:
 
     def list_steps(self, count: int | None = None) -> tuple[ProcessStep, ...]:
         """Return all steps so far, or the first `count`."""
-        return tuple(_to_process_step(taken) for taken in self.replay.taken[:count])
+        return tuple(_to_process_step(taken) for taken in islice(self.replay.taken, count))
 
     @cached_property
     def _reads_history(self) -> bool:
@@ -260,10 +261,9 @@ def _iter_possible_steps(replay: ClusterReplay, progress: Progress) -> Iterator[
     state = progress.local.states.values[progress.state]
     if not progress.has_started:
         yield Step(StepKind.ACTION, name, "start"), on_start(model, name, state)
-    for (sender, _), letter in reversed(replay.letters.items()):
-        if letter.receiver == progress.address:
-            packet = parse_packet(model, replay.names[sender], name, letter.message)
-            yield Step(StepKind.DELIVER, name, packet=packet), on_packet(model, state, packet)
+    for letter in replay.iter_letters_to(progress, newest_first=True):
+        packet = parse_packet(model, replay.names[letter.sender], name, letter.message)
+        yield Step(StepKind.DELIVER, name, packet=packet), on_packet(model, state, packet)
     for timer in model.kinds[name.kind].timers:
         yield Step(StepKind.TIMEOUT, name, timer.name), on_timeout(model, name, state, timer.name)
     numbers = list_nearby_numbers(state, (*list_literals(model.protocol), 2**62))  # The last exceeds every range.

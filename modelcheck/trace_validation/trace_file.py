@@ -8,14 +8,16 @@ from __future__ import annotations
 
 import re
 from codecs import BOM_UTF8
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from itertools import chain, islice, pairwise
 from typing import Any, assert_never
 
 import msgspec
 
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState
+from oneleader.modelcheck.trace_validation.spool import PICKLED, Codec, Log, Storage, make_log
 from oneleader.spec.analysis.founders import assign_founders
 from oneleader.spec.analysis.identity import identity, spec_names
 from oneleader.spec.immutable import immutable
@@ -83,7 +85,7 @@ class Header(msgspec.Struct, forbid_unknown_fields=True):
         return self.cluster, self.process, {} if self.founders else self.sizes
 
 
-class Line(msgspec.Struct, forbid_unknown_fields=True, gc=False):
+class Line(msgspec.Struct, forbid_unknown_fields=True, omit_defaults=True, gc=False):
     """A recorded step.
 
     For a delivery, `sender`, `letter` and `message` identify the received message. In a run's first step, `letter`
@@ -101,42 +103,64 @@ class Line(msgspec.Struct, forbid_unknown_fields=True, gc=False):
     sent: tuple[tuple[str, int, int, msgspec.Raw], ...] = ()
 
 
+LINES: Codec[Line] = Codec(msgspec.json.Encoder().encode_lines, msgspec.json.Decoder(Line).decode_lines)
+
+
 @dataclass
 class Run:
     """The steps of a process from one start until it stops.
 
-    `header` is the line number of the header. The steps follow it directly unless `lines` gives their line numbers.
+    `header` is the line number of the header. The steps are in `log` from the index `start` on, because the runs of a
+    file share a log. They follow the header directly unless `line_numbers` has their lines at the same indices.
     """
 
     header: int
-    steps: list[Line] = field(default_factory=list)
-    cut: int | None = None
-    """The number of the incomplete last line, if there is one."""
-    lines: list[int] = field(default_factory=list)
+    log: Log[Line] = field(default_factory=list)
+    start: int = 0
+    line_numbers: Log[int] = field(default_factory=list)
     of_other: bool = False
     """Whether the process ran the other spec of an upgrade."""
     of_earlier_version: bool = False
     """Whether the process may have run an earlier version of a spec in `COMPATIBLE`, which sent fewer messages."""
+    cut: int | None = None
+    """The number of the incomplete last line, if there is one."""
+    length: int = field(default=0, init=False)
+    first: Line | None = field(default=None, init=False)
+    sent_count: int = field(default=0, init=False)
+
+    def append(self, line: Line) -> None:
+        self.log.append(line)
+        if self.first is None:
+            self.first = line
+        self.length += 1
+        self.sent_count += len(line.sent)
+
+    def get_step(self, at: int) -> Line:
+        return self.log[self.start + at]
+
+    def iter_steps(self) -> Iterator[Line]:
+        return map(self.log.__getitem__, range(self.start, self.start + self.length))
 
     def line_of(self, at: int) -> int:
         """Return the line number of the step with index `at`."""
-        return self.lines[at] if 0 <= at < len(self.lines) else self.header + 1 + at
+        is_known = self.line_numbers and 0 <= at < self.length
+        return self.line_numbers[self.start + at] if is_known else self.header + 1 + at
 
     @property
     def is_rejoined(self) -> bool:
         """Whether the run begins with durable variables that rejoining or `tokens-above` has set."""
-        return bool(self.steps) and self.steps[0].name == REJOIN
+        return self.first is not None and self.first.name == REJOIN
 
     @property
     def first_letter(self) -> int | None:
         """The number of the run's first message, or None if no step was recorded."""
-        return self.steps[0].letter if self.steps else None
+        return None if self.first is None else self.first.letter
 
     @property
     def next_letter(self) -> int | None:
         """The first message number after the recorded ones."""
         first = self.first_letter
-        return None if first is None else first + sum(len(line.sent) for line in self.steps)
+        return None if first is None else first + self.sent_count
 
 
 @immutable
@@ -160,6 +184,8 @@ class Traces:
     """For each process type, the action that replaces a run's start step when the process has switched specs."""
     given: Beginning = ()
     """The values of the constants, which only a simulation knows."""
+    storage: Storage | None = None
+    """The file that holds the steps, and that a replay uses too. Without one, everything is in memory."""
 
 
 def build_cluster_model(
@@ -172,9 +198,13 @@ def build_cluster_model(
 
 Specs = Sequence[tuple[Protocol, Collection[str]]]
 """The specs that nodes may have run, each with the hashes that identify it."""
+Text = bytes | Iterable[bytes]
+"""The contents of a file, or its lines."""
 
 
-def read_traces(texts: Iterable[tuple[str, bytes]], protocol: Protocol, other: Protocol | None = None) -> Traces:
+def read_traces(
+    texts: Iterable[tuple[str, Text]], protocol: Protocol, other: Protocol | None = None, storage: Storage | None = None
+) -> Traces:
     """Parse (file name, contents) pairs, in which some runs may use an `other` spec. Raises InvalidTraceError."""
     specs = [(candidate, spec_names(candidate)) for candidate in (protocol, other) if candidate is not None]
     histories: dict[Name, History] = {}
@@ -182,7 +212,7 @@ def read_traces(texts: Iterable[tuple[str, bytes]], protocol: Protocol, other: P
     for file, text in texts:
         if any(variable.given for spec, _ in specs for kind in spec.kinds for variable in kind.variables):
             raise InvalidTraceError(file, 1, "traces of a spec with `given` constants cannot be validated")
-        header, history = _parse_history(file, text, specs)
+        header, history = _parse_history(file, text, specs, storage)
         if first is None:
             first = header
         elif header.cluster != first.cluster:
@@ -208,14 +238,14 @@ def read_traces(texts: Iterable[tuple[str, bytes]], protocol: Protocol, other: P
         raise InvalidTraceError("traces", 0, "no trace was given")
     counts = dict(first.sizes)
     if first.founders:  # A node may have sent messages to a member that never ran.
-        steps = (line for history in histories.values() for run in history.runs for line in run.steps)
+        steps = (line for history in histories.values() for run in history.runs for line in run.iter_steps())
         for of, number in {candidate[:2] for line in steps for candidate in line.sent}:
             if counts.get(of, MAX_PROCESSES) <= number < MAX_PROCESSES:
                 counts[of] = number + 1
     sizes = tuple(counts[kind.name] for kind in protocol.kinds)
     order = {kind.name: position for position, kind in enumerate(protocol.kinds)}
     ordered = sorted(histories.values(), key=lambda history: (order[history.process.kind], history.process.number))
-    return Traces(first.cluster, sizes, tuple(ordered), frozenset(first.founders) or None)
+    return Traces(first.cluster, sizes, tuple(ordered), frozenset(first.founders) or None, storage=storage)
 
 
 _HEADER = msgspec.json.Decoder(Header)
@@ -227,21 +257,27 @@ MAX_PROCESSES = 999
 """The maximum number of processes per type. Nodes reject names with a larger number."""
 _BEGINS = b'"oneleader-trace"'
 _SAVED = re.compile(rb'\W*"format"\s*:\s*"oneleader-trace"')
+HEAD_LINES = 8
+"""The first lines of a file, in which a saved counterexample names its format."""
 
 
-def _parse_history(file: str, text: bytes, specs: Specs) -> tuple[Header, History]:
-    if _SAVED.match(text):
+def _iter_lines(file: str, text: Text) -> Iterator[bytes]:
+    lines = (line for part in ((text,) if isinstance(text, bytes) else text) for line in part.splitlines())
+    head = list(islice(lines, HEAD_LINES))
+    if _SAVED.match(b"\n".join(head)):
         raise InvalidTraceError(file, 1, "this is a saved counterexample; use `oneleader replay` for it")
-    lines = text.splitlines()
-    if lines and b"\0" in lines[0]:
+    if head and b"\0" in head[0]:
         raise InvalidTraceError(file, 1, NOT_UTF8)
-    if not text.isascii():
-        lines = [_check_utf8(file, number, line) for number, line in enumerate(lines, 1)]
-    while lines and not lines[-1].strip():
-        lines.pop()
+    for number, line in enumerate(chain(head, lines), 1):
+        yield line if line.isascii() else _check_utf8(file, number, line)
+
+
+def _parse_history(file: str, text: Text, specs: Specs, storage: Storage | None) -> tuple[Header, History]:
+    log, line_numbers = make_log(storage, LINES), make_log(storage, PICKLED)
+    pairs = pairwise(chain(_iter_lines(file, text), [b""]))
     first: Header | None = None
     runs: list[Run] = []
-    for number, line in enumerate(lines, 1):
+    for number, (line, following) in enumerate(pairs, 1):
         if _BEGINS in line and (header := _parse_header(file, number, line, specs)) is not None:
             if first is not None and header.whose != first.whose:
                 raise InvalidTraceError(
@@ -251,14 +287,16 @@ def _parse_history(file: str, text: bytes, specs: Specs) -> tuple[Header, Histor
             is_other = not _matches_spec(header, *specs[0])
             protocol, hashes = specs[is_other]
             is_earlier = header.spec_sha256 != protocol.source.sha256 and identity(protocol) not in hashes
-            runs.append(Run(number, of_other=is_other, of_earlier_version=is_earlier))
+            runs.append(Run(number, log, len(log), line_numbers, of_other=is_other, of_earlier_version=is_earlier))
             continue
         try:
             step = _LINE.decode(line)
         except NO_JSON as error:
             if not line.strip():
                 continue
-            if runs and (number == len(lines) or _BEGINS in lines[number]) and not _is_complete_json(line):
+            # Reading on loses no step, because a line that does not end its run is an error.
+            ends_run = _BEGINS in following or not (following.strip() or any(later.strip() for _, later in pairs))
+            if runs and ends_run and not _is_complete_json(line):
                 runs[-1].cut = number  # The process was killed while writing this line.
                 continue
             hint = "" if runs else "; expected a file that a node recorded with its `trace` setting"
@@ -267,8 +305,8 @@ def _parse_history(file: str, text: bytes, specs: Specs) -> tuple[Header, Histor
             raise InvalidTraceError(file, number, "a step appears before the header line")
         if runs[-1].cut is not None:
             raise InvalidTraceError(file, number - 1, "incomplete line in the middle of a run")
-        runs[-1].steps.append(step)
-        runs[-1].lines.append(number)
+        runs[-1].append(step)
+        line_numbers.append(number)
     if first is None:
         raise InvalidTraceError(file, 1, "the file has no header line")
     return first, History(Name(*first.process), file, tuple(runs))

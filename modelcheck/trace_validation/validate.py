@@ -23,7 +23,7 @@ from oneleader.modelcheck.trace_validation.missing_steps import (
     infer_missing_step,
     needs_unrecorded_step,
 )
-from oneleader.modelcheck.trace_validation.trace_file import Traces
+from oneleader.modelcheck.trace_validation.trace_file import Address, Traces
 from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
@@ -73,7 +73,7 @@ def validate(protocol: Protocol, traces: Traces, outside: frozenset[str] = froze
     traced = {history.process for history in traces.histories}
     return ValidationResult(
         model=model,
-        steps=sum(taken.place is not None for taken in replay.taken),
+        steps=len(replay.taken) - sum(at < len(replay.taken) for _, at in replay.lost),
         processes=len(traced),
         lost=(
             *(LostStep(after, describe_step(model, replay.taken[at].expected.step)) for after, at in replay.lost),
@@ -119,7 +119,7 @@ def _advance(replay: ClusterReplay, progress: Progress, ready: deque[int]) -> No
     """Replay a process, run after run, until it blocks or finishes."""
     while True:
         advance(replay, progress, ready)
-        if progress.next_step < len(progress.current.steps):
+        if progress.has_steps_left:
             return
         if not progress.is_run_closed:
             if needs_unrecorded_step(replay, progress):
@@ -131,11 +131,7 @@ def _advance(replay: ClusterReplay, progress: Progress, ready: deque[int]) -> No
 
 
 def _is_done(progress: Progress) -> bool:
-    return (
-        progress.is_run_closed
-        and progress.run + 1 == len(progress.history.runs)
-        and progress.next_step == len(progress.current.steps)
-    )
+    return progress.is_run_closed and progress.run + 1 == len(progress.history.runs) and not progress.has_steps_left
 
 
 def _unblock(replay: ClusterReplay, unfinished: list[Progress], ready: deque[int]) -> None:
@@ -143,11 +139,11 @@ def _unblock(replay: ClusterReplay, unfinished: list[Progress], ready: deque[int
 
     Raises StepNotAllowedError if that fails.
     """
-    ended = [progress for progress in unfinished if progress.next_step == len(progress.current.steps)]
-    waiting = [progress for progress in unfinished if progress.next_step < len(progress.current.steps)]
+    ended = [progress for progress in unfinished if not progress.has_steps_left]
+    waiting = [progress for progress in unfinished if progress.has_steps_left]
     for progress in waiting:
-        line = progress.current.steps[progress.next_step]
-        if line.sender is not None and line.letter is not None and (line.sender, line.letter) in replay.letters:
+        line = progress.get_next_line()
+        if line.sender is not None and line.letter is not None and replay.find_letter(line.sender, line.letter):
             ready.append(progress.index)
     if ready:
         return
@@ -155,23 +151,16 @@ def _unblock(replay: ClusterReplay, unfinished: list[Progress], ready: deque[int
         if infer_missing_step(replay, progress, ready):
             ready.append(progress.index)
             return
-    future_sends = {
-        (other.address, letter)
-        for other in unfinished
-        for run in other.history.runs[other.run :]
-        for line in run.steps
-        for _, _, letter, _ in line.sent
-    }
     unmatched_letters = {
         (replay.processes[index].address, receipt.number)
         for (index, _), pending in replay.unmatched_receipts.items()
         for receipt in pending
     }
     for progress in waiting:
-        line = progress.current.steps[progress.next_step]
+        line = progress.get_next_line()
         assert line.sender is not None
         key = line.sender, line.letter or 0
-        if key not in future_sends | unmatched_letters:
+        if key not in unmatched_letters and not _is_sent_later(unfinished, *key):
             raise StepNotAllowedError(
                 progress.index, f"no trace shows {Name(*line.sender)} sending message {line.letter}"
             )
@@ -192,7 +181,7 @@ def _unblock(replay: ClusterReplay, unfinished: list[Progress], ready: deque[int
         first = next(iter(replay.unmatched_receipts.values()))[0]
         raise StepNotAllowedError(first.receiver, f"no process can have sent message {first.number}", place=first.place)
     progress = _find_cycle_member(replay, waiting)
-    line = progress.current.steps[progress.next_step]
+    line = progress.get_next_line()
     assert line.sender is not None
     raise StepNotAllowedError(
         progress.index,
@@ -200,11 +189,17 @@ def _unblock(replay: ClusterReplay, unfinished: list[Progress], ready: deque[int
     )
 
 
+def _is_sent_later(unfinished: list[Progress], sender: Address, number: int) -> bool:
+    """Return whether the current or a later run of a process records the sending of a message."""
+    runs = (run for other in unfinished if other.address == sender for run in other.history.runs[other.run :])
+    return any(letter == number for run in runs for line in run.iter_steps() for _, _, letter, _ in line.sent)
+
+
 def _find_cycle_member(replay: ClusterReplay, waiting: list[Progress]) -> Progress:
     """Return a process on a cycle of processes that wait for each other."""
     progress = waiting[0]
     for _ in waiting:
-        sender = progress.current.steps[progress.next_step].sender
+        sender = progress.get_next_line().sender
         assert sender is not None
         following = replay.processes[replay.by_address[sender]]
         progress = following if following in waiting else progress

@@ -68,6 +68,7 @@ RUNS = {
     "checker.peers": TinyRun("--terms 2 --runs 1 --engine spin", saves=False),
     "checker.reduction": TinyRun("", {"ROWS": {"raft": ("raft", "2 nodes, term <= 1")}}),
     "checker.search_floor": TinyRun("--terms 2 --runs 1", saves=False, expected_output="the whole search"),
+    "checker.traces": TinyRun("--rounds 1", saves=False, has_goals=True),
     "jobs": TinyRun("", {"JOBS": {"Show the spec": ("show",)}}, expected_output="`show`"),
     "lease_ratio": TinyRun("--renew 2 --retry 1 --delay 1 --tick 1 --drift 0", saves=False),
     "nodes.advice": TinyRun(

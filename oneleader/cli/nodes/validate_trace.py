@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import gc
 import json
+from collections.abc import Iterator
 from pathlib import Path
 from typing import NoReturn
 
@@ -23,6 +23,7 @@ from oneleader.cli.output.formats import CHART
 from oneleader.modelcheck.trace_validation.as_json import validation_to_json
 from oneleader.modelcheck.trace_validation.mismatch import Refusal
 from oneleader.modelcheck.trace_validation.mixed_versions import merge_versions
+from oneleader.modelcheck.trace_validation.spool import Storage, StorageError
 from oneleader.modelcheck.trace_validation.trace_file import InvalidTraceError, read_traces
 from oneleader.modelcheck.trace_validation.validate import ValidationResult, validate
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster, build_unchecked_cluster
@@ -45,21 +46,13 @@ def run(request: ValidateTraceOptions) -> None:
             kinds = ", ".join(declared.name for declared in protocol.kinds)
             fail(f"--outside: unknown process type `{kind}`; the spec has {kinds}")
     mixed = with_other(request.upgrades, request.begin, protocol)
-    texts = []
-    for path in request.traces:
+    for path in request.traces:  # A mistyped name should not wait for the earlier files.
         with exit_on_error(str(path)):
-            texts.append((str(path), path.read_bytes()))
-    gc.disable()  # everything read stays alive until the end, and collection would take a fifth of the time
+            path.stat()
     try:
-        recorded = read_traces(texts, protocol, None if mixed is None else mixed.succession.old)
-        if mixed is not None:
-            protocol = mixed.protocol
-            recorded = merge_versions(mixed, recorded)
-        external = next((history for history in recorded.histories if history.process.kind in request.outside), None)
-        if external is not None:
-            fail(f"{external.file} is a trace of {external.process}, but --outside declares that process type external")
-        result = validate(protocol, recorded, frozenset(request.outside))
-    except InvalidTraceError as error:
+        with Storage() as storage:
+            result = _validate_files(protocol, mixed, request, storage)
+    except (InvalidTraceError, StorageError) as error:
         fail(str(error))
     with handle_output_errors():
         if request.as_json:
@@ -67,6 +60,26 @@ def run(request: ValidateTraceOptions) -> None:
         else:
             _print_result(result, request.traces)
     raise Exit(0 if result.refusal is None else 1)
+
+
+def _validate_files(
+    protocol: Protocol, mixed: MixedCluster | None, request: ValidateTraceOptions, storage: Storage
+) -> ValidationResult:
+    texts = ((str(path), _read_lines(path)) for path in request.traces)
+    recorded = read_traces(texts, protocol, None if mixed is None else mixed.succession.old, storage)
+    if mixed is not None:
+        protocol = mixed.protocol
+        recorded = merge_versions(mixed, recorded)
+    external = next((history for history in recorded.histories if history.process.kind in request.outside), None)
+    if external is not None:
+        fail(f"{external.file} is a trace of {external.process}, but --outside declares that process type external")
+    return validate(protocol, recorded, frozenset(request.outside))
+
+
+def _read_lines(path: Path) -> Iterator[bytes]:
+    """Read a file only once, because it may be a pipe, or its node may still be writing it."""
+    with exit_on_error(str(path)), path.open("rb") as file:
+        yield from file
 
 
 def _validate_logs(protocol: Protocol, log_map: str, request: ValidateTraceOptions) -> NoReturn:

@@ -542,7 +542,7 @@ def assert_behaviour(files: Files) -> None:
     assert state is not None
     ways: dict[Name, list[Line]] = {}
     for history in traces.histories:
-        lines = [line for run in history.runs for line in run.steps]
+        lines = [line for run in history.runs for line in run.iter_steps()]
         ways[history.process] = lines[1:]
         assert parse_state(model, "node", bytes(lines[0].state)) == process_state(model, state, history.process)
     while any(ways.values()):
