@@ -240,6 +240,12 @@ class Process(Generic[StateT, MessageT]):
     """The names of the parameters of each input that has any."""
     outputs: tuple[str, ...] = ()
     """The variables that the application reads."""
+    shifts_terms: bool = False
+    """Whether `tokens-above` applies, and the spec only compares terms and adds constants to them."""
+    may_overlap: bool = False
+    """Whether the spec accepts two leaders at once."""
+    checked_timers: tuple[str, ...] = ()
+    """The timers of a `timed` spec on whose durations its properties may depend."""
 
     @property
     def spec(self) -> tuple[str, ...]:

@@ -22,6 +22,7 @@ from typing import Any, Self, TypeVar
 
 from oneleader.runtime.base.loop_calls import call_in_loop, is_current
 from oneleader.runtime.configuration.settings import Settings
+from oneleader.runtime.configuration.timing import allow_for_threads
 from oneleader.runtime.http import metrics_answer
 from oneleader.runtime.leadership.progress import validate_limit
 from oneleader.runtime.node import Node, NodeFailedError
@@ -119,7 +120,7 @@ class Election:
     """
 
     def __init__(self, settings: Settings, process: Process[Any, Any]) -> None:
-        self._settings = settings
+        self._settings = settings = allow_for_threads(settings)
         self._runner = NodeRunner(settings, process, stands_by=False)
         self._backoff = WorkBackoff()
         self._pid: int | None = None

@@ -269,6 +269,12 @@ def build_process_module(
         ),
         tables=_build_tables(protocol, kind, received, functions),
         is_timed=protocol.timed,
+        checked_timers=tuple(
+            timer.name
+            for timer in kind.timers
+            if protocol.timing is not None and timer.name not in protocol.timing.free
+        ),
+        may_overlap=protocol.leader is not None and protocol.leader.may_overlap,
         may_restart=StateLoss.MEMORY in find_state_losses(protocol.faults, kind.name),
         may_lose_disk=StateLoss.DISK in find_state_losses(protocol.faults, kind.name),
         follows=follows,

@@ -71,6 +71,7 @@ class RuntimeSupport:
         skipping: The variables for the term and the vote, if the members change and a node may skip terms.
         restored: The declared variables whose values must be confirmed before a node rejoins.
         raised: The term and its copies, if a node may skip terms although no variable is proved to hold its vote.
+        shifts_terms: Whether a node may skip terms, and the spec only compares them and adds constants to them.
     """
 
     unmet: str = "the spec meets the obligations of leader leases"
@@ -81,6 +82,7 @@ class RuntimeSupport:
     skipping: tuple[str, str] | None = None
     restored: tuple[str, ...] = ()
     raised: tuple[str, ...] = ()
+    shifts_terms: bool = False
 
 
 UNCHECKED = RuntimeSupport()
@@ -159,6 +161,8 @@ class KindModule:
     assumptions: tuple[AssumedCondition, ...]
     tables: Tables
     is_timed: bool
+    checked_timers: tuple[str, ...]
+    may_overlap: bool
     may_restart: bool
     may_lose_disk: bool
     follows: bool

@@ -352,6 +352,10 @@ PROCESS: Process[State, Message] = Process(
     until="deadline",
     counts_from=("asked",),
     timed=True,
+    checked_timers=(
+        "asked",
+        "deadline",
+    ),
     restarts=True,
     inputs={
         "give_up": give_up,

@@ -240,4 +240,5 @@ PROCESS: Process[State, Message] = Process(
     timeout=timeout,
     leader=leader,
     timed=True,
+    checked_timers=("lease",),
 )

@@ -471,6 +471,7 @@ PROCESS: Process[State, Message] = Process(
     leader=leader,
     confirmation=Confirmation("heartbeat_ack", "election", is_quorum),
     rejoining=Rejoining(term="term", vote="voted_for"),
+    shifts_terms=True,
     restarts=True,
     arguments={
         "transfer": (("node",),),

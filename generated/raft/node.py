@@ -370,5 +370,6 @@ PROCESS: Process[State, Message] = Process(
     leader=leader,
     confirmation=Confirmation("heartbeat_ack", "election", is_quorum),
     rejoining=Rejoining(term="term", vote="voted_for"),
+    shifts_terms=True,
     restarts=True,
 )

@@ -93,8 +93,32 @@ def find_epochs(model: Model) -> tuple[Epoch, ...]:
     return tuple(sorted(epochs, key=lambda epoch: epoch.variables)[:MAX_EPOCHS])
 
 
+def is_only_compared(protocol: Protocol, variable: str) -> bool:
+    """Return whether the steps of a spec treat all values of one of its leader's variables alike."""
+    assert protocol.leader is not None
+    flows = _trace_steps(protocol)
+    return flows.root(("variable", protocol.leader.kind, variable)) in flows.shiftable()
+
+
 def _build_flow_graph(model: Model) -> _FlowGraph:
     protocol = model.protocol
+    flows = _trace_steps(protocol)
+    for kind in protocol.kinds:
+        for variable in kind.variables:
+            # A variable that a restart resets to a constant is not shifted.
+            is_reset = any(not variable.durable or disk for disk in list_restart_kinds(model))
+            if is_reset and is_number(_element_type(variable.type)):
+                flows.fix(("variable", kind.name, variable.name))
+    for claim in protocol.properties:
+        for part in (claim.expression, claim.then):
+            if part is not None:
+                _read(part, claim.about or "", flows)
+    if protocol.leader is not None:
+        flows.fix(_read(protocol.leader.token, protocol.leader.kind, flows))  # The history stores absolute tokens.
+    return flows
+
+
+def _trace_steps(protocol: Protocol) -> _FlowGraph:
     flows = _FlowGraph(protocol)
     for kind in protocol.kinds:
         for variable in kind.variables:
@@ -102,9 +126,7 @@ def _build_flow_graph(model: Model) -> _FlowGraph:
                 continue
             place = ("variable", kind.name, variable.name)
             flows.root(place)
-            # Options, maps and ranges are not shifted. Nor is a variable that a restart resets to a constant.
-            is_reset = any(not variable.durable or disk for disk in list_restart_kinds(model))
-            if not isinstance(variable.type, NatType) or is_reset or variable.given is not None:
+            if not isinstance(variable.type, NatType) or variable.given is not None:  # Options, maps and ranges stay.
                 flows.fix(place)
     for message in protocol.messages:
         for position, (_, type_) in enumerate(message.parameters):
@@ -132,13 +154,8 @@ def _build_flow_graph(model: Model) -> _FlowGraph:
             if isinstance(_element_type(parameter.type), IntType):  # A call checks the argument against the range.
                 flows.fix(("local", parameter.identity))
         _visit_statements(procedure.body, procedure.kind, flows)
-    for claim in protocol.properties:
-        for part in (claim.expression, claim.then):
-            if part is not None:
-                _read(part, claim.about or "", flows)
     if protocol.leader is not None:
         _read(protocol.leader.condition, protocol.leader.kind, flows)
-        flows.fix(_read(protocol.leader.token, protocol.leader.kind, flows))  # The history stores absolute tokens.
     return flows
 
 

@@ -152,6 +152,8 @@ def _describe_runtime_support(
                 if len(list_arguments(call, *required)) == len(required):
                     arguments = [*list_arguments(call, "term", "vote", "largest_size"), *_list_variables(call, stored)]
                     yield entry, f"Rejoining({', '.join(arguments)})"
+            case ast.keyword("shifts_terms"):
+                yield "shifts_terms", "True"
             case _:
                 pass
 
@@ -272,6 +274,10 @@ def _build_description(protocol: Protocol, kind: ProcessKind, names: Names) -> d
         expected["other_timers"] = repr(other_timers)
     if protocol.timed:
         expected["timed"] = "True"
+    if protocol.timing is not None and (checked := [t.name for t in kind.timers if t.name not in protocol.timing.free]):
+        expected["checked_timers"] = repr(tuple(checked))
+    if leader is not None and leader.may_overlap:
+        expected["may_overlap"] = "True"
     if StateLoss.MEMORY in find_state_losses(protocol.faults, kind.name):
         expected["restarts"] = "True"
     if StateLoss.DISK in find_state_losses(protocol.faults, kind.name):

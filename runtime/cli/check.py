@@ -68,11 +68,12 @@ def _check_state(settings: Settings, process: Process[Any, Any]) -> Finding:
         return Finding(f"state: {problem}", BAD_CONFIG)
     except (StorageError, OSError) as problem:
         return Finding(f"state: {problem}", FAILED)
-    if can_rejoin(settings, process):
-        if journal_path(Path(settings.config.state).resolve()).exists():
-            return Finding(f"{location.said}; only its journal is left: the node has lost its state, and must rejoin")
-        return Finding(f"{location.said}; no state yet: the node starts as a new one, or rejoins if it has run before")
-    return Finding(f"{location.said}; no state yet: the node starts empty, which is safe only for a new node")
+    if can_rejoin(settings, process) and journal_path(Path(settings.config.state).resolve()).exists():
+        return Finding(f"{location.said}; only its journal is left: the node has lost its state, and must rejoin")
+    if settings.config.bootstrap is None:
+        return Finding(f"{location.said}; no state yet")
+    awaited = "all members and for `init`" if settings.config.bootstrap == "command" else "all members"
+    return Finding(f"{location.said}; no state yet: a new cluster waits for {awaited}")
 
 
 def _check_directory(key: str, path: Path) -> Finding:

@@ -10,6 +10,8 @@ from oneleader.runtime.configuration.durations import DurationError, format_dura
 from oneleader.runtime.configuration.errors import ConfigError
 
 DEFAULT_CLEANUP_SECONDS: Final = 0.1
+THREAD_CLEANUP_SECONDS: Final = 5.0
+"""The default for a thread, which has to finish its current step. A command of `run` gets the same time."""
 DEFAULT_CLOCK_DRIFT: Final = 0.01
 MAX_PROMISE_SECONDS: Final = 86400.0
 """The longest promise that a node asks for or makes. A leader that dies is not replaced for this long."""

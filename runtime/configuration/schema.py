@@ -85,22 +85,26 @@ class Config(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename="ke
     given: dict[str, dict[str, GivenValue]] = {}
     """The value of each `given` constant of the spec, for every member."""
     exclusive: bool | None = None
-    """Whether to lead only with grants from a quorum. By default, yes, unless the cluster is older than that."""
+    """Whether the node must guarantee one leader at a time. None means true."""
     cleanup: str | int | float | None = None
-    """The time that a leadership block may take to end after leadership is lost, 100 ms by default."""
+    """The time that a leadership block may take to end once it is cancelled: by default 100 ms, or 5 s in a thread."""
     clock_drift: str | int | float | None = None
     """How much any node's clock may run fast or slow, `1 %` by default."""
-    tokens_above: Annotated[int, msgspec.Meta(ge=0, le=2**62)] | Literal["clock"] = 0
+    tokens_above: Annotated[int, msgspec.Meta(ge=0, le=2**62)] | Literal["clock"] | None = None
     """A number that every later fencing token exceeds, for starting over after too many disks were lost.
 
     With `clock`, that is the time at which the cluster is founded, in microseconds since the Unix epoch.
+    `first_start` chooses the default.
     """
     previous_spec: str | None = None
     """The hash of the spec text that wrote the state file, for a file from a release that did not record it."""
-    actions: tuple[str, ...] = ()
+    actions: tuple[str, ...] | None = None
     """The actions of the spec that the node runs whenever their guards are true. The application may run the others."""
-    bootstrap: Literal["quorum", "all", "command"] = "quorum"
-    """The members that must be present with empty states to found the cluster. `command` is `all` and `init`."""
+    bootstrap: Literal["quorum", "all", "command"] | None = None
+    """Whether a cluster is founded once `all` members are present and empty, or also needs the `command` `init`.
+
+    `first_start` chooses the default. `quorum` is ignored by a node that has state, and refused by any other.
+    """
     handover: str | int | float | None = None
     """The time that a hand-over of several steps may take before the leader steps down without it, 5 s by default."""
 
@@ -114,7 +118,7 @@ class Config(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename="ke
 
 KEYS = tuple(field.encode_name for field in msgspec.structs.fields(Config))
 TEST_CLUSTER_KEY = "belongs to a test cluster"
-CHOICES = {"bootstrap": '"quorum", "all" or "command"', "tokens-above": 'a number from 0 to 2^62, or "clock"'}
+CHOICES = {"bootstrap": '"all" or "command"', "tokens-above": 'a number from 0 to 2^62, or "clock"'}
 
 
 def convert_document(document: dict[str, Any], node: str | None) -> Config:

@@ -26,7 +26,10 @@ class Settings(msgspec.Struct, frozen=True):
     """A configuration validated for one process type. `warnings` describes settings that are legal but unwise."""
 
     config: Config
-    """If it has `lock`, its `coordination` includes the lock name too, so the URL alone identifies the lock."""
+    """Its `bootstrap` and `tokens_above` are those that apply.
+
+    If it has `lock`, its `coordination` includes the lock name too, so the URL alone identifies the lock.
+    """
     me: Name
     addresses: dict[Name, Address]
     """The addresses of all members.
@@ -52,6 +55,8 @@ class Settings(msgspec.Struct, frozen=True):
     old_given: GivenValues = {}
     """The constants of the spec that this one replaces, as far as the configuration has them."""
     origin: Origin = Origin()
+    needs_state: bool = False
+    """Whether the configuration has `bootstrap = "quorum"`, with which a node must not create its state."""
 
     @property
     def everyone(self) -> dict[str, frozenset[int]]:

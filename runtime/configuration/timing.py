@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
+
+import msgspec
 
 from oneleader.runtime.configuration.durations import (
     LEASE,
@@ -11,12 +14,19 @@ from oneleader.runtime.configuration.durations import (
     Timers,
     check_leases,
     find_timer_warnings,
+    format_duration_range,
     parse_duration_range,
     resolve_timers,
 )
 from oneleader.runtime.configuration.errors import ConfigError
-from oneleader.runtime.configuration.lease_terms import LeaseTerms, parse_lease_terms
+from oneleader.runtime.configuration.lease_terms import (
+    THREAD_CLEANUP_SECONDS,
+    LeaseTerms,
+    check_lease_terms,
+    parse_lease_terms,
+)
 from oneleader.runtime.configuration.schema import Config
+from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.coordination import SERVICE
 from oneleader.runtime.process import Process, Timer
 
@@ -28,9 +38,25 @@ def parse_timers(
     try:
         timers = resolve_timers(config.timers, kinds)
         check_leases(kinds, timers)
+        _require_checked_durations(kinds, timers)
         return timers, list(find_timer_warnings(process, timers[process.kind]))
     except DurationError as problem:
         raise ConfigError(str(problem)) from None
+
+
+def _require_checked_durations(kinds: Mapping[str, Process[Any, Any]], timers: Timers) -> None:
+    """Raise `ConfigError` if a timer on which a timed spec's properties depend can have a duration that it lacks."""
+    is_lease = LEASE in timers.get(SERVICE.kind, {})
+    for process in kinds.values():
+        ruled = (LEASE, process.until, *process.counts_from) if is_lease else ()  # `check_leases` has tested these.
+        for name in process.checked_timers:
+            declared, chosen = process.timers[name], timers[process.kind][name]
+            if name not in ruled and not declared.shortest <= chosen.shortest <= chosen.longest <= declared.longest:
+                raise ConfigError(
+                    f"timers.{name}: the safety of {process.protocol} was checked only for "
+                    f"{format_duration_range(declared.shortest, declared.longest)}. Change the duration in the spec, "
+                    "check it, and generate the node again"
+                )
 
 
 def get_service_lease_seconds(timers: Timers) -> float:
@@ -63,17 +89,21 @@ def select_lease_terms(
         if all(other.confirmation is None for other in kinds.values()):
             refuse_lease_settings(config, f"{process.protocol} does not confirm leadership with `confirmed by`")
         return None
-    if config.exclusive and process.confirmation.unmet:
-        raise ConfigError(
-            f"exclusive: {process.protocol} cannot guarantee one leader at a time, because it is not proved that "
-            f"{process.confirmation.unmet}. Correct the spec, or remove `exclusive`"
-        )
     return parse_lease_terms(timers[process.confirmation.within].shortest, config.cleanup, config.clock_drift)
+
+
+def allow_for_threads(settings: Settings) -> Settings:
+    """Return `settings` for a node whose leadership blocks run in threads, which cannot be cancelled."""
+    if settings.lease_terms is None or settings.config.cleanup is not None:
+        return settings
+    terms = replace(settings.lease_terms, cleanup=THREAD_CLEANUP_SECONDS)
+    check_lease_terms(terms)
+    return msgspec.structs.replace(settings, lease_terms=terms)
 
 
 def refuse_lease_settings(config: Config, reason: str) -> None:
     """Raise `ConfigError` if a node without the lease layer has one of its settings."""
-    settings = {"exclusive": config.exclusive or None, "cleanup": config.cleanup, "clock-drift": config.clock_drift}
+    settings = {"cleanup": config.cleanup, "clock-drift": config.clock_drift}
     for key, value in settings.items():
         if value is not None:
             raise ConfigError(f"{key}: this setting has no effect, because {reason}; remove `{key}`")

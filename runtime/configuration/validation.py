@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any
@@ -9,13 +10,14 @@ from typing import Any
 import msgspec
 
 from oneleader.runtime.configuration.errors import ConfigError
+from oneleader.runtime.configuration.exclusion import require_exclusion
+from oneleader.runtime.configuration.first_start import choose_first_start
 from oneleader.runtime.configuration.given import bind_given, check_assumptions, parse_given
 from oneleader.runtime.configuration.lock_client import can_use_lock_service, validate_client_config
 from oneleader.runtime.configuration.member_names import HostName, number_changing_members, number_members, parse_name
 from oneleader.runtime.configuration.old_constants import split_old_constants
 from oneleader.runtime.configuration.schema import Config, expand_node_name
 from oneleader.runtime.configuration.settings import Settings
-from oneleader.runtime.configuration.size_limit import check_proved_size
 from oneleader.runtime.configuration.sole_member import warn_about_sole_member
 from oneleader.runtime.configuration.timing import (
     get_service_lease_seconds,
@@ -51,14 +53,8 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     me = names.get(config.node) or parse_name(config.node, kinds, "node")
     if config.http is not None:
         _parse_address(config.http, "http")
-    if config.tokens_above and (
-        config.coordination is not None or not any(kind.rejoining or kind.skipping for kind in kinds.values())
-    ):
-        raise ConfigError(
-            f"tokens-above: nodes of {kinds[me.kind].protocol} cannot skip terms, which needs a token that is a "
-            "durable term. Remove this setting. If you are starting over, reset your fences instead"
-        )
-    _validate_bootstrap(config, kinds)
+    asks_for_quorum = config.bootstrap == "quorum"
+    config = choose_first_start(config, kinds)
     if config.previous_spec is not None and not re.fullmatch("[0-9a-f]{12,64}", config.previous_spec):
         raise ConfigError(
             f"previous-spec: invalid hash {config.previous_spec!r}; expected the 12 hexadecimal digits that the "
@@ -67,7 +63,9 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     config.parse_handover()
     actions = _select_actions(config.actions, me.kind, kinds.values())
     if config.coordination is not None:
-        return msgspec.structs.replace(validate_client_config(config, config.coordination, me, kinds), actions=actions)
+        client = validate_client_config(config, config.coordination, me, kinds)
+        require_exclusion(kinds, client.sizes, config.exclusive is not False)
+        return msgspec.structs.replace(client, actions=actions)
     if config.lock is not None:
         can_grant = kinds[me.kind].confirmation is not None
         advice = 'To grant locks from this node, set locks = "HOST:PORT"' if can_grant else "Remove `lock`"
@@ -89,7 +87,7 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     warnings += _warn_about_even_size(kinds[me.kind], len(founders) or sizes[me.kind])
     if config.longest_lease is not None and config.locks is None:
         warnings.append("longest-lease has no effect unless `locks` is set")
-    own_timers = timers[me.kind]
+    own_timers, counts = timers[me.kind], {**sizes, me.kind: max(sizes[me.kind], len(founders))}
     lease = get_service_lease_seconds(timers)
     longest = parse_longest_lease(config)
     if founders:
@@ -100,9 +98,14 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     check_assumptions(kinds[me.kind], settings.everyone, has_constants=bool(given))
     warnings += warn_about_sole_member(bind_given(kinds[me.kind], given, me), settings.everyone)
     lease_terms = select_lease_terms(config, kinds[me.kind], own_timers, kinds)
-    check_proved_size(kinds[me.kind], sizes[me.kind], exclusive=config.exclusive)
+    require_exclusion(kinds, counts, config.exclusive is not False)
     return msgspec.structs.replace(
-        settings, warnings=tuple(warnings), lease_terms=lease_terms, actions=actions, old_given=old_given
+        settings,
+        warnings=tuple(warnings),
+        lease_terms=lease_terms,
+        actions=actions,
+        old_given=old_given,
+        needs_state=asks_for_quorum and config.bootstrap is not None,
     )
 
 
@@ -135,7 +138,7 @@ def _validate_lock_hosting(config: Config, process: Process[Any, Any], used: Col
     """Raise `ConfigError` if the node cannot grant the locks that `locks` asks for."""
     if config.locks is None:
         return
-    if config.tokens_above == "clock" or config.tokens_above > MAX_TERM // 2:
+    if config.tokens_above == "clock" or (config.tokens_above or 0) > MAX_TERM // 2:
         raise ConfigError(
             f"tokens-above: a node that grants `locks` needs terms below {MAX_TERM + 1}, because their tokens "
             f"contain the term; use a number of at most {MAX_TERM // 2}"
@@ -148,19 +151,6 @@ def _validate_lock_hosting(config: Config, process: Process[Any, Any], used: Col
         raise ConfigError(
             f"locks: a {process.kind} cannot grant locks, because its spec does not confirm leadership with "
             "`confirmed by`"
-        )
-
-
-def _validate_bootstrap(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> None:
-    """Raise `ConfigError` if `bootstrap` could have no effect."""
-    if config.bootstrap == "quorum":
-        return
-    if config.coordination is not None:
-        raise ConfigError("bootstrap: a client of a lock service has no members; remove this setting")
-    if not any(process.durable and not process.loses_disks for process in kinds.values()):
-        raise ConfigError(
-            "bootstrap: this setting has no effect, because the spec has no durable variables or declares the fault "
-            "`disk loss`; remove `bootstrap`"
         )
 
 
@@ -211,17 +201,25 @@ def _parse_address(text: str, where: str, parse: Callable[[str], Address] = pars
         raise ConfigError(f"{where}: {problem}") from None
 
 
-def _select_actions(wanted: Sequence[str], kind: str, processes: Collection[Process[Any, Any]]) -> tuple[str, ...]:
+def _select_actions(
+    wanted: Sequence[str] | None, kind: str, processes: Collection[Process[Any, Any]]
+) -> tuple[str, ...]:
     """Return the actions in the setting `actions` that a process type has. All nodes may share one list.
 
     Raises:
-        ConfigError: No process type has one of the actions.
+        ConfigError: No process type has one of the actions, or the setting is missing although this one has some.
     """
     known = dict.fromkeys(name for process in processes for name in process.actions)
+    own = next(process for process in processes if process.kind == kind)
+    if wanted is None and own.actions:
+        raise ConfigError(
+            f"actions: the checker assumes that a {kind} takes its actions by itself. Add the line "
+            f"`actions = {json.dumps(list(known))}`, and leave out those that your application calls"
+        )
+    wanted = wanted or ()
     for name in wanted:
         if any(name in process.inputs for process in processes) and name not in known:
             raise ConfigError(f"actions: `{name}` is an input, which only the application can request, with `ask`")
         if name not in known:
             raise ConfigError(f"actions: unknown action {name!r}; the spec has {', '.join(known) or 'none'}")
-    own = next(process for process in processes if process.kind == kind)
     return tuple(name for name in dict.fromkeys(wanted) if name in own.actions)

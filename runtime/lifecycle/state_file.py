@@ -14,7 +14,7 @@ from typing import Any
 
 import msgspec
 
-from oneleader.runtime.cluster import address_book, removals
+from oneleader.runtime.cluster import address_book, admission, removals
 from oneleader.runtime.cluster.state_migration import describe_predecessor_state
 from oneleader.runtime.configuration.old_constants import bind_old_constants
 from oneleader.runtime.configuration.settings import Settings
@@ -39,7 +39,7 @@ APPLICATION_ID_BYTES = slice(68, 72)
 
 def create_initial_fields() -> dict[str, bytes]:
     """Return the fields of a state that is being created now."""
-    return peer_registry.create_initial_fields() | mode.create_initial_fields()
+    return peer_registry.create_initial_fields() | mode.create_initial_fields() | admission.create_initial_fields()
 
 
 def open_state(
@@ -52,6 +52,8 @@ def open_state(
         StorageError: The file is in use, cannot be written, or is missing and must not be created.
         UnsupportedSQLiteError: The SQLite library is too old.
     """
+    if create and not path.exists():
+        _require_safe_bootstrap(settings)
     me = settings.me
     sizes = {**settings.sizes, me.kind: len(settings.founders)} if settings.founders else settings.sizes
     identity = Identity(process.protocol, process.spec, settings.cluster, sizes, me)
@@ -88,6 +90,14 @@ def open_state(
         ) from error
 
 
+def _require_safe_bootstrap(settings: Settings) -> None:
+    if settings.needs_state:
+        raise ForeignStateError(
+            f'{settings.config.state} does not exist, and with `bootstrap = "quorum"`, nodes that lose their disks '
+            "could start a second cluster. Remove that line"
+        )
+
+
 def _decode_fields(process: Process[Any, Any], fields: Mapping[str, bytes]) -> None:
     """Raise msgspec.DecodeError or KeyError if the node could not use a stored field."""
     decoders = fields_of(process).decoders
@@ -120,6 +130,7 @@ def check_state(settings: Settings, process: Process[Any, Any]) -> bool:
     """
     path = Path(settings.config.state).resolve()
     if not state_exists(path, may_be_lost=can_rejoin(settings, process)):
+        _require_safe_bootstrap(settings)
         return False
     journal = journal_path(path)
     for needed in (path, journal if journal.exists() else path.parent):

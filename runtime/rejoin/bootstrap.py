@@ -1,4 +1,4 @@
-"""The rules of founding a cluster with `bootstrap = "all"`, as pure functions.
+"""The rules of founding a cluster, as pure functions.
 
 A node with an empty state takes no step until it has rejoined, or knows that at some instant every member had an empty
 state, including the node's own present one. Nothing that happened before that instant is remembered anywhere.

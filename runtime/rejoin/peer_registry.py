@@ -6,12 +6,8 @@ message, or when it connects to a peer that has already made a promise. A node t
 ignores it, because the peer has forgotten its promises. The peer then rejoins under a new birth (see `runtime.rejoin`)
 or, if its spec does not allow that, stays out of elections.
 
-By default, a node with an empty state concludes that it is new when every peer has either answered or failed to
-answer, and none of them knows it. Peers that are new themselves may answer too. This suffices because a promise, such
-as a vote, only matters to the node that received it. That node knows the voter, and so does every node that it has
-reached since. In a new cluster nobody knows anybody, so it starts at once, even if some nodes are down. A wiped node is
-indistinguishable from a new one while all nodes that ever heard of it are down. It is detected as soon as one of them
-returns. `runtime.cluster.admission` adds further conditions.
+A wiped node is indistinguishable from a new one while all nodes that ever heard of it are down, so
+`runtime.cluster.admission` keeps a founder with an empty state from taking any step.
 """
 
 from __future__ import annotations

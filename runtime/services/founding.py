@@ -24,11 +24,13 @@ async def found_cluster(node: Node, report: Callable[[str], None]) -> str:
     settings, admission = node.settings, node.admission
     me, cluster = settings.me, settings.config.cluster
     if admission is None or settings.config.bootstrap != "command":
-        raise InitRefusedError(f'{me} needs no `init`, because it does not run with `bootstrap = "command"`')
+        raise InitRefusedError(f"{me} needs no `init`, because a new cluster of such nodes starts by itself")
     if node.replica.failure is not None:
         raise InitRefusedError(str(node.replica.failure))
     if settings.founders and me.number not in settings.founders:
         raise InitRefusedError(f"{me} is not a founder: run `init` on a founder's host, and only for a new cluster")
+    if not admission.can_found:
+        raise InitRefusedError(f"{me} has no durable state: run `init` on the host of a member that has")
     had_founded, started_at, reported = admission.has_founded, node.loop.time(), ""
     with admission.permit_founding():
         while admission.may_be_new and not node.replica.failure:

@@ -114,7 +114,7 @@ class Cluster:
     """None if leaders act without grants."""
     actions: tuple[str, ...] = ()
     """The actions that each process that has them runs by itself."""
-    bootstrap: Literal["quorum", "all"] | None = None
+    bootstrap: Literal["all"] | None = None
     """The nodes' setting `bootstrap`. With None, they make no handshakes, and do not notice the loss of a disk."""
 
     @cached_property
@@ -385,7 +385,7 @@ def cluster_of(
     lease: LeaseSettings | None = None,
     given: GivenValues | None = None,
     actions: tuple[str, ...] = (),
-    bootstrap: Literal["quorum", "all"] | None = None,
+    bootstrap: Literal["all"] | None = None,
 ) -> Cluster:
     """Build a simulated cluster.
 

@@ -11,7 +11,7 @@ import struct
 from collections.abc import Mapping
 from contextlib import suppress
 from random import Random
-from typing import Any, Literal, Protocol
+from typing import Any, Protocol
 
 import msgspec
 
@@ -66,7 +66,6 @@ class GuardedCluster(Protocol):
     loop: VirtualLoop
     network: Network
     everyone: Everyone
-    bootstrap: Literal["quorum", "all"] | None
 
     @property
     def members(self) -> Mapping[Name, GuardedMember]: ...
@@ -81,16 +80,16 @@ class Guard:
     """One run of a process that lists `size` members. Call `attach`, and then `start`."""
 
     def __init__(self, cluster: GuardedCluster, member: GuardedMember, size: int) -> None:
-        assert cluster.bootstrap is not None
         self._cluster, self._member, self._run = cluster, member, member.starts
         me, nowhere = member.name, Address("simulated", 0)
-        config = Config("simulated", str(me), "its simulated disk", bootstrap=cluster.bootstrap)
+        config = Config("simulated", str(me), "its simulated disk", bootstrap="all", tokens_above=0)
         addresses = {Name(me.kind, number): nowhere for number in range(size)}
         founders = cluster.everyone.get(FOUNDERS, frozenset())
         self._settings = Settings(config, me, addresses, nowhere, {me.kind: size}, {}, (), founders=founders)
         self.removals: Removals | None = None
         if peer_registry.ROW not in member.disk.fields:
             member.disk.fields = {peer_registry.ROW: msgspec.msgpack.encode(States(self._read_time()))}
+            member.disk.fields |= admission.create_initial_fields()
         rejoin = self._rejoin if can_rejoin(self._settings, member.process) else None
         recovery = find_recovery(self._settings, member.process)
         self._ages: Ages = Ages(

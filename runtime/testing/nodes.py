@@ -33,7 +33,7 @@ class Machine(Generic[NodeT]):
         create_node: Callable[..., NodeT],
     ) -> None:
         self._loop = cast("VirtualEventLoop", asyncio.get_running_loop())
-        self._settings, self._process, self._network, self._create_node = settings, process, network, create_node
+        self.settings, self._process, self._network, self._create_node = settings, process, network, create_node
         self.clock, self._storage = PausableClock(self._loop.clock), SimulatedStorage()
         self._host = Host(
             self.clock,
@@ -67,7 +67,7 @@ class Machine(Generic[NodeT]):
 
         self.is_starting = True
         try:
-            async with open_node(self._settings, self._process, reopens=previous, host=self._host, create_node=create):
+            async with open_node(self.settings, self._process, reopens=previous, host=self._host, create_node=create):
                 self.is_starting = False
                 await self._stop.wait()
         finally:
@@ -85,7 +85,7 @@ class Machine(Generic[NodeT]):
         if self._task is None or self._task.done():
             return
         node = self.node
-        self._network.remove(self._settings.listen)
+        self._network.remove(self.settings.listen)
         node.replica.close()
         if node.replica.lease is not None:
             node.replica.lease.close()
@@ -109,7 +109,7 @@ class Machine(Generic[NodeT]):
         self.node.check_leadership()
 
     def isolate(self) -> None:
-        self._network.isolate(self._settings.listen)
+        self._network.isolate(self.settings.listen)
 
     def slow_disk(self, seconds: float) -> None:
         self._storage.sync_seconds = seconds

@@ -10,16 +10,18 @@ from pathlib import Path
 
 from click.exceptions import Exit
 
+from oneleader import runtime
 from oneleader.cli.nodes.generate import emit
 from oneleader.cli.nodes.preflight import print_warnings, vet_or_exit
 from oneleader.cli.options.nodes import DemoOptions
 from oneleader.cli.output.console import exit_on_error, fail, print_note, read
 from oneleader.cli.output.terminal import unwrap_stream
 from oneleader.cli.shared.simulation_options import parse_given_values
+from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.names import attribute_name
 from oneleader.given_values import convert_for_json, convert_for_nodes, describe_given_values
 from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
-from oneleader.spec.analysis.founders import find_founder_variables
+from oneleader.runtime.configuration.trial_keys import choose_founding_keys, choose_required_keys
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.tools.demo.cluster import NodeStartError
 from oneleader.tools.demo.script import ScriptError, parse_script
@@ -51,9 +53,11 @@ def run(request: DemoOptions) -> None:
     if given:
         print_note(f"the constants are {describe_given_values(given)} (see --given)")
     print_warnings(vet_or_exit(protocol, request.spec or DEFAULT, refuse_unsafe=False).warnings)
-    changes = bool(find_founder_variables(protocol))
     tables = {attribute_name(name): values for name, values in convert_for_json(given).items()}
-    files = emit(protocol, PACKAGE).files
+    files = emit(protocol, PACKAGE, runtime.__name__).files
+    with load_modules(protocol, files) as modules:
+        kinds = {kind: module.PROCESS for kind, module in modules.items()}
+        keys = choose_required_keys(kinds, names) | choose_founding_keys(kinds)
     with (
         exit_on_error("the demo's temporary directory"),
         tempfile.TemporaryDirectory(prefix="oneleader-demo-") as directory,
@@ -66,11 +70,11 @@ def run(request: DemoOptions) -> None:
         is_plain = request.plain or not (sys.stdin.isatty() and sys.stdout.isatty())
         try:
             if is_plain:
-                outcome = asyncio.run(run_plain(package, names, steps, request.seconds, changes, tables))
+                outcome = asyncio.run(run_plain(package, names, steps, request.seconds, keys, tables))
             else:
                 with redirect_stdout(unwrap_stream(sys.stdout)):  # the screen is drawn with escape sequences
                     outcome = asyncio.run(
-                        run_live(package, protocol.kinds, names, steps, request.seconds, changes, tables)
+                        run_live(package, protocol.kinds, names, steps, request.seconds, keys, tables)
                     )
         except ExceptionGroup as errors:  # raised by the tasks that monitor the nodes
             if (start_errors := errors.subgroup(NodeStartError)) is None:

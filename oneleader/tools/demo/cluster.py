@@ -67,7 +67,8 @@ class Cluster:
 
     package: Path
     members: dict[int, Member]
-    members_change: bool
+    keys: Mapping[str, object]
+    """The top-level settings that the spec needs."""
     """Whether the configuration has to list the initial members."""
     links: dict[tuple[int, int], Link]
     given: GivenTables | None = None
@@ -202,7 +203,7 @@ async def ask(port: int, path: str) -> str:
 
 @contextlib.asynccontextmanager
 async def run_cluster(
-    package: Path, names: Sequence[str], members_change: bool, given: GivenTables | None = None
+    package: Path, names: Sequence[str], keys: Mapping[str, object], given: GivenTables | None = None
 ) -> AsyncIterator[Cluster]:
     """Start a cluster of nodes from a generated package, and kill all of them when the context exits.
 
@@ -215,7 +216,7 @@ async def run_cluster(
     links = {
         (source, target): Link(members[target].port) for source in members for target in members if source != target
     }
-    cluster = Cluster(package, members, members_change, links, given)
+    cluster = Cluster(package, members, keys, links, given)
     try:
         for link in links.values():
             await link.open()
@@ -237,8 +238,7 @@ def _render_config(cluster: Cluster, member: Member) -> str:
         'state = "{node}.state"',
         f'http = "127.0.0.1:{member.http}"',
     ]
-    if cluster.members_change:
-        lines.append(f"founders = {json.dumps([founder.name for founder in cluster.members.values()])}")
+    lines += [f"{key} = {json.dumps(value)}" for key, value in cluster.keys.items()]
     for constant, values in (cluster.given or {}).items():
         lines += [f"given.{constant}.{name} = {json.dumps(value)}" for name, value in values.items()]
     lines.append("[members]")

@@ -1,8 +1,6 @@
 """Run a demo node that triggers its parameterless inputs and actions at random, as it has no application to do so.
 
 Usage: python -P random_inputs.py PACKAGE NODE.TOML
-
-This script imports nothing from Oneleader, so that only the generated package runs.
 """
 
 from __future__ import annotations
@@ -38,7 +36,7 @@ async def ask(node: Any, process: Any, random: Random) -> None:
 def main() -> int:
     """Run the package's own command with random requests added, and return its exit status."""
     package = sys.argv.pop(1)
-    command = import_module(f"{package}.runtime.at_work")
+    command = import_module("oneleader.runtime.at_work")
     open_node = command.open_node
 
     @contextlib.asynccontextmanager

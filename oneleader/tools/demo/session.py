@@ -8,7 +8,7 @@ import os
 import signal
 import sys
 from collections import deque
-from collections.abc import AsyncIterator, Callable, Sequence
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import assert_never
@@ -101,11 +101,11 @@ async def start_demo(
     package: Path,
     names: Sequence[str],
     notify: Callable[[float, str], None],
-    members_change: bool,
+    keys: Mapping[str, object],
     given: GivenTables | None = None,
 ) -> AsyncIterator[tuple[Demonstration, asyncio.TaskGroup]]:
     """Start a demo and yield it with its task group. The nodes and monitoring tasks stop when the context exits."""
-    async with run_cluster(package, names, members_change, given) as cluster:
+    async with run_cluster(package, names, keys, given) as cluster:
         demo = Demonstration(cluster, notify)
         async with asyncio.TaskGroup() as group:
             tasks = [group.create_task(cluster.watch(number)) for number in cluster.members]
@@ -122,7 +122,7 @@ async def run_plain(
     names: Sequence[str],
     steps: tuple[Step, ...],
     seconds: float | None,
-    members_change: bool,
+    keys: Mapping[str, object],
     given: GivenTables | None = None,
 ) -> DemoOutcome:
     """Print events as lines for `seconds` or, if that is None, until the script ends. A signal stops it early."""
@@ -136,7 +136,7 @@ async def run_plain(
                 stopped.set_result(None)
 
     stopped = _watch_stop_signals()
-    async with start_demo(package, names, tell, members_change, given) as (demo, _):
+    async with start_demo(package, names, tell, keys, given) as (demo, _):
         playing = asyncio.ensure_future(demo.play(steps))
         try:
             ends: set[asyncio.Future[None]] = {stopped}
@@ -156,7 +156,7 @@ async def run_live(
     names: Sequence[str],
     steps: tuple[Step, ...],
     seconds: float | None,
-    members_change: bool,
+    keys: Mapping[str, object],
     given: GivenTables | None = None,
 ) -> DemoOutcome:
     """Show the cluster in the terminal and handle keys until `q`, a signal or the time limit."""
@@ -196,7 +196,7 @@ async def run_live(
         events.append(f"{now:7.2f} s  {sentence}")
 
     with capture_keys(on_key), Live(console=Console(), auto_refresh=False, screen=True) as display:
-        async with start_demo(package, names, tell, members_change, given) as (demo, group):
+        async with start_demo(package, names, tell, keys, given) as (demo, group):
             tasks = [group.create_task(run_actions(demo)), group.create_task(paint(demo, display))]
             try:
                 await asyncio.wait({stopped}, timeout=seconds)

@@ -141,7 +141,7 @@ def test_demo_aborts_when_node_fails_to_start(tmp_path: Path) -> None:
     module.parent.mkdir(parents=True)
     module.write_text("import sys\nprint('no', file=sys.stderr)\nsys.exit(2)\n", encoding="utf-8")
     with pytest.raises(ExceptionGroup) as found:
-        asyncio.run(run_plain(package, NODES, (), None, members_change=False))
+        asyncio.run(run_plain(package, NODES, (), None, keys={}))
     assert found.group_contains(NodeStartError, match=r"node[123] exited: no")
     assert left(tmp_path) == []
 
