@@ -40,8 +40,8 @@ CALLER_SECONDS = 5.0
 """How long a refused incoming connection counts. A running node dials again well within this time."""
 FIX_MEMBERS: Final = (
     "Give all nodes the `cluster`, [members] and [given] with which the cluster was created, and move away any state "
-    "file that was created with other ones. To change the number of nodes, stop all of them and start over with new "
-    "state files and the setting `tokens-above`"
+    "file that was created with other ones. To change the number of nodes, follow "
+    '"Change the number of nodes" in the manual'
 )
 FIX_FOUNDERS: Final = (
     "Give all nodes the `cluster` and `founders` with which the cluster was created, and add nodes with `members add`"

@@ -11,13 +11,12 @@ KEEP_FILE: Final = (
     "Do not delete the file or use a backup: a node that forgets its votes can help elect a second leader."
 )
 CHECK_PATH: Final = "Check the `state` path and that its disk is mounted."
-KEEP_TOKENS: Final = "Starting over would reset the fencing tokens."
-START_OVER: Final = "Without a majority, start over with `tokens-above`. Omitting it would reset the fencing tokens."
+KEEP_TOKENS: Final = "Starting over erases the durable state of all nodes, and can reset the fencing tokens."
+START_OVER: Final = 'Without a majority, follow "Start over after too many losses" in the manual.'
 CHANGE_MEMBERS: Final = (
     "Restore the previous [members] on all nodes.\n"
     "If this file was created with a wrong list, with which the node stayed out of elections, move it away instead.\n"
-    'To resize the cluster, follow "Change the number of nodes" in the manual.\n'
-    "It starts over with `tokens-above`, so that the fencing tokens keep rising."
+    'To resize the cluster, follow "Change the number of nodes" in the manual, which keeps the fencing tokens rising.'
 )
 
 
@@ -30,6 +29,8 @@ class Recovery:
     members_change: bool = False
     skips_terms: bool = False
     has_register: bool = False
+    follows_clock: bool = False
+    """Whether a new cluster takes its tokens from the clock."""
 
 
 def format_steps(problem: str, *steps: str) -> str:
@@ -61,6 +62,8 @@ def advise_on_lost_state(node: Name | None = None, recovery: Recovery | None = N
             f"Then run `confirm-restored CONFIG {values}` while the node is running, and it rejoins."
         )
     start_over = "If the state is lost, start over: stop all nodes, and move every state file and `-journal` file away."
+    if recovery.follows_clock:
+        return start_over
     if recovery.skips_terms:
         return f"{start_over}\nRaise `tokens-above` before you start them. Omitting it would reset the fencing tokens."
     return f"{start_over}\nThat may reset the fencing tokens, so reset your fences too."

@@ -24,6 +24,7 @@ def find_recovery(settings: Settings, process: Process[Any, Any]) -> Recovery:
         has_register=find_restorable_layout(process) is not None,
         members_change=process.founders is not None,
         skips_terms=(rejoining or process.skipping) is not None,
+        follows_clock=settings.config.tokens_above == "clock",
     )
 
 

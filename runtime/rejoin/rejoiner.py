@@ -312,15 +312,14 @@ class Rejoiner:
         return RejoinStatus(progress.round, tuple(map(str, missing)), reason)
 
     def _advise_start_over(self, progress: Progress) -> str:
-        steps = (
-            "stop all nodes, raise the setting `tokens-above`, and move every state file and its `-journal` file away"
-        )
+        raising = "" if self._settings.config.tokens_above == "clock" else " raise the setting `tokens-above`,"
+        steps = f"stop all nodes,{raising} and move every state file and its `-journal` file away"
         if (codec := self.restoration.codec) is None:
             return f"start over: {steps}"
         newest = max(filter(None, (progress.entry, codec.read_state(self._replica.state))))
         return (
             f"note the newest entry that is left, {codec.format(newest)}, because starting over erases it. It may lack "
-            f"commits. Then stop your workers, {steps}. Start plain nodes, and restore the value with "
+            f"commits. Then stop your workers, {steps}. Start plain nodes, run `init`, and restore the value with "
             "`write CONFIG --token TOKEN --version 0 VALUE` before any worker starts"
         )
 

@@ -116,8 +116,8 @@ class Host:
             self._history.table = self._table
             if token > MAX_TERM:
                 log.error(
-                    "%s cannot grant locks, because its term %d exceeds %d. Use a cluster without a high "
-                    "`tokens-above`",
+                    "%s cannot grant locks, because its term %d exceeds %d. Start over with `locks` set "
+                    "on all members, so that the terms do not come from the clock",
                     self._node.settings.me,
                     token,
                     MAX_TERM,
