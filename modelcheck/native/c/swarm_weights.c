@@ -2,7 +2,7 @@
  * messages, while another crashes many processes. This file is compiled between random.c and walk.c.
  *
  * An election takes many steps, and a uniform walk nearly always disturbs it with a timeout or a duplicate. Most walks
- * therefore prefer the deliveries that they have enabled themselves, and avoid repeating a move. See `model_move` in
+ * therefore prefer the deliveries that they have enabled themselves, and avoid repeating a move. See LABEL_EVENT in
  * search.h. All weights are binary logarithms. */
 #define MOVES 1024 /* size of the hash table of moves; a collision only changes a weight */
 #define AVOIDED 32

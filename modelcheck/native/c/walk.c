@@ -1,10 +1,5 @@
 /* Coverage-guided random walks over packed states, for models that are too large for an exhaustive search. This file
- * is compiled after swarm_weights.c, and without search.c.
- *
- * The model must also define:
- *   MODEL_PROCESSES, MODEL_VIEWS   numbers of processes and of views, of which the first is the coarsest
- *   model_features(state, out)     for each view, a hash of each pair of processes i <= j; returns the state's cost,
- *                                  which says how much of the bounds it has used up
+ * is compiled after swarm_weights.c, and without a model. See walk_model.h.
  *
  * A walk starts from a state with a rare feature. Of the known ones, it is the cheapest, and then the shallowest.
  *
@@ -33,15 +28,16 @@ struct walk_options {
 };
 
 struct walk_figures {
-    uint64_t walks, steps, states, depth, bytes, bounds, covered[COVER_WORDS];
+    uint64_t walks, steps, states, depth, bytes, bounds;
     uint32_t property, in_step, length; /* the violation; `length` counts the states of its trace, or is 0 */
 };
 
 /* A state in the tree of known paths. */
 struct node {
     uint32_t parent, depth;
-    uint64_t state[MODEL_WORDS];
+    uint64_t state[];
 };
+#define NODE_BYTES (sizeof(struct node) + STATE_BYTES)
 
 /* A feature value: how often it was seen, how many walks started from it, and the best node that has it. */
 struct place {
@@ -54,30 +50,29 @@ struct walked {
     uint32_t violated, property, in_step;
     uint64_t steps;
     uint16_t costs[LONGEST + 1];
-    uint64_t states[(LONGEST + 1) * MODEL_WORDS];
-    uint64_t features[(LONGEST + 1) * MODEL_FEATURES];
+    uint64_t hashes[LONGEST + 1];
+    uint64_t *states, *features; /* those of each of the LONGEST + 1 positions */
 };
 
 struct walker {
-    struct worker worker; /* must be first, because the model passes only its address */
+    struct worker *worker;
     struct walks *all;
-    uint64_t *listed; /* the rows of each successor of the current state */
-    uint32_t *steps;
+    struct listing listing;
     uint64_t *sums; /* one per listed successor */
-    uint64_t count, room;
-    uint64_t padding[LINE_WORDS]; /* keeps `count` out of the next thread's cache line */
+    uint64_t padding[LINE_WORDS]; /* keeps `listing` out of the next thread's cache line */
 };
 
 struct walks {
     struct walk_options options;
-    struct node *nodes;
+    char *nodes;
     uint64_t node_count, node_room;
     struct place *places;
     uint32_t *known; /* for each view, the indices of the places that have a node */
-    uint64_t place_mask, known_count[MODEL_VIEWS];
+    uint64_t place_mask, *known_count;
     uint64_t *met, met_mask; /* bit set of the hashes of visited states */
     uint64_t *levels;
     struct walked *round;
+    uint64_t *round_words; /* the states and features of `round` */
     struct walker walkers[ROUND];
     pthread_mutex_t mutex;
     pthread_cond_t wake;
@@ -88,10 +83,13 @@ struct walks {
     int done, status;
     double started, finished;
     struct walk_figures figures;
-    uint8_t witnessed[ARRAY(MODEL_PROPERTIES)];
+    uint64_t *covered;
+    uint8_t *witnessed;
     uint64_t *way; /* the trace of the violation */
     uint64_t *visited, visited_count, visited_room; /* the caller's array for some of the states, or NULL */
 };
+
+static inline struct node *node_at(struct walks *s, uint64_t at) { return (struct node *)(s->nodes + at * NODE_BYTES); }
 
 static inline struct place *place_of(struct walks *s, uint64_t feature) { return s->places + (feature & s->place_mask); }
 
@@ -119,7 +117,7 @@ static void begin_somewhere(struct walks *s, struct walked *l, uint64_t *seed)
         const uint32_t at = known_in(s, view)[below(seed, s->known_count[view])];
         const struct place *p = s->places + at;
         const double score = (double)p->seen * (1.0 + p->begun);
-        if (s->nodes[p->node].depth < s->options.max_depth && (l->place == UINT32_MAX || score < least)) {
+        if (node_at(s, p->node)->depth < s->options.max_depth && (l->place == UINT32_MAX || score < least)) {
             least = score;
             l->place = at;
             l->begin = p->node;
@@ -127,63 +125,55 @@ static void begin_somewhere(struct walks *s, struct walked *l, uint64_t *seed)
     }
 }
 
-static void list_move(struct worker *w, const uint64_t *rows)
-{
-    struct walker *walker = (struct walker *)w;
-    if (walker->count < walker->room) {
-        memcpy(walker->listed + walker->count * ROW_WORDS, rows, ROW_BYTES);
-        walker->steps[walker->count] = model_move;
-    }
-    walker->count++;
-}
-
-/* The model's code refers to this function, although a walk queues no state. */
-static void worker_flush(struct worker *w) { w->count = 0; }
-
-/* List the successors of a state and check the steps to them. Returns their number, or UINT64_MAX if memory runs out. */
+/* Return the number of successors of a state, which are then listed, or UINT64_MAX if memory runs out. */
 static uint64_t list(struct walker *walker, const uint64_t *state)
 {
-    walker->worker.source = state;
+    struct listing *const all = &walker->listing;
     for (;;) {
-        walker->count = 0;
-        model_expand(&walker->worker, state);
-        if (walker->count <= walker->room)
-            break;
-        const uint64_t room = 2 * walker->count;
-        uint64_t *listed = realloc(walker->listed, room * ROW_BYTES);
-        if (listed)
-            walker->listed = listed;
-        uint32_t *steps = realloc(walker->steps, room * sizeof *steps);
-        if (steps)
-            walker->steps = steps;
+        linked_model.list(walker->worker, state, all);
+        if (all->count <= all->room)
+            return all->count;
+        const uint64_t room = 2 * all->count;
+        uint64_t *rows = realloc(all->rows, room * ROW_WORDS * sizeof *rows);
+        if (rows)
+            all->rows = rows;
+        uint32_t *moves = realloc(all->moves, room * sizeof *moves);
+        if (moves)
+            all->moves = moves;
         uint64_t *sums = realloc(walker->sums, room * sizeof *sums);
         if (sums)
             walker->sums = sums;
-        if (!listed || !steps || !sums)
+        if (!rows || !moves || !sums)
             return UINT64_MAX;
-        walker->room = room;
+        all->room = room;
     }
-    return walker->count;
 }
 
-/* Return whether the last checks found a violation. Witnessed properties are marked as decided. */
+/* Choose one of the listed successors, and pack it into `next`. */
+static void take_move(struct walker *walker, struct bias *bias, uint64_t *seed, uint64_t *next)
+{
+    const struct listing *const all = &walker->listing;
+    linked_model.pack(all->rows + choose_move(bias, all->moves, walker->sums, all->count, seed) * ROW_WORDS, next);
+}
+
+static void walker_free(struct walker *walker)
+{
+    free(walker->worker);
+    free(walker->listing.rows);
+    free(walker->listing.moves);
+    free(walker->sums);
+}
+
+/* Return whether the last checks found a violation. */
 static int is_violated(struct worker *w, struct walked *l)
 {
-    for (uint32_t i = 0; i < MODEL_PROPERTIES; i++) {
-        if (!w->hits[i].seen || w->decided[i])
-            continue;
-        if (model_property_kinds[i] == WITNESS) {
-            w->decided[i] = 1;
-            continue;
-        }
-        l->violated = 1;
-        l->property = i;
-        l->in_step = model_property_kinds[i] == VIOLATED_STEP;
-        for (uint32_t k = 0; k < MODEL_PROPERTIES; k++)
-            w->hits[k].seen = w->decided[k];
-        return 1;
-    }
-    return 0;
+    const int property = linked_model.take_violation(w);
+    if (property < 0)
+        return 0;
+    l->violated = 1;
+    l->property = (uint32_t)property;
+    l->in_step = linked_model.property_kinds[property] == VIOLATED_STEP;
+    return 1;
 }
 
 static void walk(struct walker *walker, struct walked *l, uint64_t number)
@@ -194,11 +184,11 @@ static void walk(struct walker *walker, struct walked *l, uint64_t number)
     l->length = l->violated = 0;
     l->steps = 0;
     begin_somewhere(s, l, &seed);
-    const struct node *from = s->nodes + l->begin;
+    const struct node *from = node_at(s, l->begin);
     copy_state(l->states, from->state);
     const uint32_t longest = 8u << below(&seed, 4);
     struct bias bias = draw_bias(l->place == UINT32_MAX ? 0 : processes_of_pair(s->places[l->place].pair), &seed);
-    struct worker *w = &walker->worker;
+    struct worker *w = walker->worker;
     while (l->length < longest && from->depth + l->length < s->options.max_depth && !atomic_load(&s->stop)) {
         if (atomic_load_explicit(&s->cancel, memory_order_relaxed))
             atomic_store(&s->stop, CANCELLED);
@@ -213,13 +203,12 @@ static void walk(struct walker *walker, struct walked *l, uint64_t number)
         l->steps += count;
         if (is_violated(w, l) || count == 0)
             return;
-        const uint64_t chosen = choose_move(&bias, walker->steps, walker->sums, count, &seed);
-        pack_successor(walker->listed + chosen * ROW_WORDS, next);
-        l->length++;
-        model_check(w, next);
+        take_move(walker, &bias, &seed, next);
+        l->hashes[++l->length] = hash_state(next);
+        linked_model.check(w, next);
         if (is_violated(w, l))
             return;
-        l->costs[l->length] = (uint16_t)model_features(next, l->features + (uint64_t)l->length * MODEL_FEATURES);
+        l->costs[l->length] = (uint16_t)linked_model.features(next, l->features + (uint64_t)l->length * MODEL_FEATURES);
     }
 }
 
@@ -228,13 +217,13 @@ static void walk(struct walker *walker, struct walked *l, uint64_t number)
 static void forget_all(struct walks *s)
 {
     s->node_count = ROOT + 1;
-    memset(s->known_count, 0, sizeof s->known_count);
+    memset(s->known_count, 0, MODEL_VIEWS * sizeof *s->known_count);
     memset(s->places, 0, (s->place_mask + 1) * sizeof *s->places);
 }
 
-static void meet_state(struct walks *s, const uint64_t *state, uint32_t depth)
+static void meet_state(struct walks *s, uint64_t hash, uint32_t depth)
 {
-    const uint64_t bit = hash_state(state) & s->met_mask, mask = UINT64_C(1) << (bit & 63);
+    const uint64_t bit = hash & s->met_mask, mask = UINT64_C(1) << (bit & 63);
     if (s->met[bit >> 6] & mask)
         return;
     s->met[bit >> 6] |= mask;
@@ -247,14 +236,14 @@ static void meet_state(struct walks *s, const uint64_t *state, uint32_t depth)
 /* Store the trace to the end of a walk, unless a counterexample that is at most as long is already known. */
 static void keep_way(struct walks *s, const struct walked *l)
 {
-    const uint32_t depth = s->nodes[l->begin].depth, length = depth + l->length + 1;
+    const uint32_t depth = node_at(s, l->begin)->depth, length = depth + l->length + 1;
     if (s->way && length + l->in_step >= s->figures.length + s->figures.in_step)
         return;
     uint64_t *way = malloc(length * STATE_BYTES);
     if (!way)
         return;
-    for (uint32_t at = l->begin, i = depth + 1; i-- > 0; at = s->nodes[at].parent)
-        copy_state(way + (uint64_t)i * MODEL_WORDS, s->nodes[at].state);
+    for (uint32_t at = l->begin, i = depth + 1; i-- > 0; at = node_at(s, at)->parent)
+        copy_state(way + (uint64_t)i * MODEL_WORDS, node_at(s, at)->state);
     memcpy(way + (uint64_t)(depth + 1) * MODEL_WORDS, l->states + MODEL_WORDS, l->length * STATE_BYTES);
     free(s->way);
     s->way = way;
@@ -272,21 +261,23 @@ static void record_state(struct walks *s, const uint64_t *state)
 
 static void learn(struct walks *s, struct walked *l)
 {
-    const uint32_t depth = s->nodes[l->begin].depth;
+    const uint32_t depth = node_at(s, l->begin)->depth;
     uint32_t at = l->begin, kept = 0; /* the last node on the walk, and its position in the walk */
     if (l->place != UINT32_MAX)
         s->places[l->place].begun++;
+    for (uint32_t k = 1; k <= l->length; k++)
+        __builtin_prefetch(s->met + ((l->hashes[k] & s->met_mask) >> 6), 1);
     for (uint32_t k = 1; k <= l->length; k++) {
-        meet_state(s, l->states + (uint64_t)k * MODEL_WORDS, depth + k);
+        meet_state(s, l->hashes[k], depth + k);
         if (l->violated && k == l->length && !l->in_step)
             break; /* the violating state's features were not computed */
         for (int i = 0; i < MODEL_FEATURES; i++) {
             struct place *p = place_of(s, l->features[(uint64_t)k * MODEL_FEATURES + i]);
             p->seen += p->seen < UINT32_MAX;
-            if (p->node && (p->cost == l->costs[k] ? s->nodes[p->node].depth <= depth + k : p->cost < l->costs[k]))
+            if (p->node && (p->cost == l->costs[k] ? node_at(s, p->node)->depth <= depth + k : p->cost < l->costs[k]))
                 continue;
             for (; kept < k; kept++) {
-                struct node *n = s->nodes + s->node_count;
+                struct node *n = node_at(s, s->node_count);
                 n->parent = at;
                 n->depth = depth + kept + 1;
                 copy_state(n->state, l->states + (uint64_t)(kept + 1) * MODEL_WORDS);
@@ -364,11 +355,12 @@ API void walks_free(struct walks *s)
 {
     if (!s)
         return;
-    for (int i = 0; i < ROUND; i++) {
-        free(s->walkers[i].listed);
-        free(s->walkers[i].steps);
-        free(s->walkers[i].sums);
-    }
+    for (int i = 0; i < ROUND; i++)
+        walker_free(s->walkers + i);
+    free(s->round_words);
+    free(s->known_count);
+    free(s->covered);
+    free(s->witnessed);
     free(s->nodes);
     free(s->places);
     free(s->known);
@@ -406,23 +398,37 @@ API struct walks *walks_new(const struct walk_options *options)
     const uint64_t bits = power_within(bytes);
     s->place_mask = places - 1;
     s->met_mask = bits - 1;
-    s->node_room = bytes / 2 / sizeof *s->nodes + 2 * ROUND * LONGEST;
+    s->node_room = bytes / 2 / NODE_BYTES + 2 * ROUND * LONGEST;
     s->figures.bytes = places * (sizeof *s->places + MODEL_VIEWS * sizeof *s->known) + bits / 8
-        + s->node_room * sizeof *s->nodes;
+        + s->node_room * NODE_BYTES;
     pthread_mutex_init(&s->mutex, NULL);
     pthread_cond_init(&s->wake, NULL);
-    s->nodes = calloc(s->node_room, sizeof *s->nodes);
+    s->nodes = calloc(s->node_room, NODE_BYTES);
     s->places = calloc(places, sizeof *s->places);
     s->known = calloc(MODEL_VIEWS * places, sizeof *s->known);
     s->met = calloc(bits / 64, sizeof *s->met);
     s->levels = calloc(DEEPEST + 1, sizeof *s->levels);
     s->round = calloc(ROUND, sizeof *s->round);
-    for (uint32_t i = 0; i < s->options.threads; i++)
-        s->walkers[i].all = s;
-    if (s->nodes && s->places && s->known && s->met && s->levels && s->round)
-        return s;
-    walks_free(s);
-    return NULL;
+    const uint64_t walk_words = (uint64_t)(LONGEST + 1) * (MODEL_WORDS + MODEL_FEATURES);
+    s->round_words = calloc(ROUND * walk_words, sizeof *s->round_words);
+    s->known_count = calloc(MODEL_VIEWS, sizeof *s->known_count);
+    s->covered = calloc(COVER_WORDS, sizeof *s->covered);
+    s->witnessed = calloc(ARRAY(MODEL_PROPERTIES), sizeof *s->witnessed);
+    int is_complete = s->nodes && s->places && s->known && s->met && s->levels && s->round && s->round_words
+        && s->known_count && s->covered && s->witnessed;
+    for (uint32_t i = 0; is_complete && i < s->options.threads; i++) {
+        s->walkers[i] = (struct walker){.worker = calloc(1, linked_model.worker_bytes), .all = s};
+        is_complete = s->walkers[i].worker != NULL;
+    }
+    if (!is_complete) {
+        walks_free(s);
+        return NULL;
+    }
+    for (int i = 0; i < ROUND; i++) {
+        s->round[i].states = s->round_words + i * walk_words;
+        s->round[i].features = s->round[i].states + (LONGEST + 1) * MODEL_WORDS;
+    }
+    return s;
 }
 
 API int walks_run(struct walks *s)
@@ -431,12 +437,12 @@ API int walks_run(struct walks *s)
     s->started = now();
     /* Generate and check the initial state. */
     struct walker *first = &s->walkers[0];
-    struct worker *w = &first->worker;
-    model_canonical(model_start, s->nodes[ROOT].state);
-    model_check(w, s->nodes[ROOT].state);
+    struct worker *w = first->worker;
+    model_canonical(linked_model.start, node_at(s, ROOT)->state);
+    linked_model.check(w, node_at(s, ROOT)->state);
     forget_all(s);
-    meet_state(s, s->nodes[ROOT].state, 0);
-    record_state(s, s->nodes[ROOT].state);
+    meet_state(s, hash_state(node_at(s, ROOT)->state), 0);
+    record_state(s, node_at(s, ROOT)->state);
     struct walked *l = s->round;
     l->begin = ROOT;
     if (is_violated(w, l)) {
@@ -455,14 +461,8 @@ API int walks_run(struct walks *s)
         for (uint32_t i = 1; i < started; i++)
             pthread_join(threads[i], NULL);
     }
-    for (uint32_t k = 0; k < s->options.threads; k++) {
-        const struct worker *one = &s->walkers[k].worker;
-        s->figures.bounds |= one->bounds;
-        for (int i = 0; i < COVER_WORDS; i++)
-            s->figures.covered[i] |= one->covered[i];
-        for (int i = 0; i < MODEL_PROPERTIES; i++)
-            s->witnessed[i] |= one->decided[i];
-    }
+    for (uint32_t k = 0; k < s->options.threads; k++)
+        linked_model.summarize(s->walkers[k].worker, &s->figures.bounds, s->covered, s->witnessed);
     s->finished = now();
     return s->status;
 }
@@ -480,38 +480,29 @@ API uint64_t walks_recorded(struct walks *s) { return s->visited_count; }
  * violates a property. */
 API int64_t walks_branch(const uint64_t *starts, uint64_t count, uint32_t length, uint64_t seed, uint64_t *out)
 {
-    struct walker *walker = calloc(1, sizeof *walker);
-    struct walked *l = calloc(1, sizeof *l);
+    struct walker walker = {.worker = calloc(1, linked_model.worker_bytes)};
+    struct walked l = {0};
     int64_t visited = 0;
-    for (uint64_t i = 0; walker && l && i < count && !l->violated; i++) {
+    for (uint64_t i = 0; walker.worker && i < count && !l.violated; i++) {
         const uint64_t *state = starts + i * MODEL_WORDS;
         struct bias bias = draw_bias(0, &seed);
         for (uint32_t k = 0; k < length; k++) {
-            model_check(&walker->worker, state);
-            const uint64_t moves = list(walker, state);
-            if (is_violated(&walker->worker, l) || moves == 0 || moves == UINT64_MAX)
+            linked_model.check(walker.worker, state);
+            const uint64_t moves = list(&walker, state);
+            if (is_violated(walker.worker, &l) || moves == 0 || moves == UINT64_MAX)
                 break;
             uint64_t *const next = out + visited++ * MODEL_WORDS;
-            const uint64_t chosen = choose_move(&bias, walker->steps, walker->sums, moves, &seed);
-            pack_successor(walker->listed + chosen * ROW_WORDS, next);
+            take_move(&walker, &bias, &seed, next);
             state = next;
         }
     }
-    if (l && l->violated)
-        visited = -1;
-    if (walker) {
-        free(walker->listed);
-        free(walker->steps);
-        free(walker->sums);
-    }
-    free(walker);
-    free(l);
-    return visited;
+    walker_free(&walker);
+    return l.violated ? -1 : visited;
 }
 
 API void walks_cancel(struct walks *s) { atomic_store(&s->cancel, 1); }
 
-/* Report statistics. This may be called while the walks run, but coverage and bounds are set only at the end. */
+/* Report statistics. This may be called while the walks run, but the bounds are set only at the end. */
 API void walks_figures(struct walks *s, struct walk_figures *out)
 {
     pthread_mutex_lock(&s->mutex);
@@ -520,6 +511,7 @@ API void walks_figures(struct walks *s, struct walk_figures *out)
 }
 
 API double walks_seconds(struct walks *s) { return s->finished - s->started; }
+API int walks_covered(struct walks *s, uint32_t point) { return s->covered[point / 64] >> point % 64 & 1; }
 API int walks_witnessed(struct walks *s, uint32_t property) { return s->witnessed[property]; }
 API void walks_levels(struct walks *s, uint64_t *out)
 {

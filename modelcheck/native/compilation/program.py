@@ -16,6 +16,7 @@ from oneleader.spec.immutable import immutable
 
 MIN_STATE_CAPACITY, MIN_PROPERTY_CAPACITY, MIN_COVER_CAPACITY = 16, 32, 4
 """Array lengths in the separately compiled engine. A model that needs more gets an engine with the next power of 2."""
+WALKS_MACRO = "#define MODEL_WALKS"
 LOADED_START = """static const uint64_t *model_start;
 __attribute__((visibility("default"))) void model_configure(const uint64_t *start) { model_start = start; }"""
 
@@ -75,9 +76,9 @@ class Program:
         return _join(self._model, _engine(has_liveness=self.has_liveness), *self.extensions)
 
     @property
-    def text_without_search(self) -> str:
-        """As `text`, for extensions that replace the breadth-first search."""
-        return _join(self._model, read_c_source("engine.h"), *self.extensions)
+    def walker_unit(self) -> str:
+        """The translation unit of a model with its features, whose library is attached to `emit_walk_engine_unit`."""
+        return _join(read_c_source("walk_model.h"), self._model, *self.extensions, read_c_source("walk_exports.c"))
 
     @property
     def model_unit(self) -> str:
@@ -114,6 +115,12 @@ def emit_engine_unit(dimensions: Dimensions = SMALL_MODEL) -> str:
     headers = map(read_c_source, ("model_code.h", "model_imports.h", "search.h"))
     engine = _engine(has_liveness=True), read_c_source("engine_exports.c")
     return _join(_capacities(dimensions), _liveness_macros(), *headers, *engine)
+
+
+def emit_walk_engine_unit() -> str:
+    """Return the translation unit of the random walks. It serves every model, because it uses no capacity."""
+    sources = "walk_model.h", "walk_imports.h", "search.h", "engine.h", "random.c", "swarm_weights.c", "walk.c"
+    return _join(_capacities(SMALL_MODEL), WALKS_MACRO, *map(read_c_source, sources))
 
 
 def _capacities(sizes: Dimensions) -> str:

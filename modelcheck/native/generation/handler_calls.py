@@ -20,7 +20,7 @@ def run(
     label = _emit_label(context, kind, name, step)
     if function is None:
         return f"LABEL({label}); commit_{kind_name(kind)}(w, from, {base}, me, y, nothing, {step});"
-    # The random walks weigh a step by its event and its process. See `model_move` in search.h.
+    # The random walks weigh a step by its event and its process. See `LABEL_EVENT` in search.h.
     names = [*(item.name for item in context.functions()), function.name]  # A product of two specs adds its own.
     event = 2 * names.index(function.name) + name.startswith("message_")
     process = f"{sum(context.model.sizes[:index])} + me"
