@@ -241,6 +241,7 @@ def main() -> None:
         sys.stdout.reconfigure(errors="replace")
     filter_standard_streams()
     gc.set_threshold(GC_THRESHOLD_OBJECTS)
+    os.register_at_fork(after_in_child=gc.freeze)  # A collection would otherwise copy every page of the parent.
     atexit.register(gc.freeze)  # Otherwise Python collects all objects at exit, which takes up to a tenth of a command.
     try:
         sys.exit(app.main(standalone_mode=False))
