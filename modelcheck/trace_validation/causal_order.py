@@ -119,6 +119,10 @@ class Progress:
         """Return the location of the next line."""
         return Location(self.history.file, self.current.line_of(self.next_step))
 
+    def last_place(self) -> Location:
+        """Return the location of the current run's last step, or of its header if it has none."""
+        return Location(self.history.file, self.current.line_of(self.current.length - 1))
+
 
 @immutable
 class Receipt:

@@ -32,6 +32,7 @@ CONTEXT_STEPS = 12
 """The number of preceding steps that are shown."""
 MAX_LISTED_STEPS = 20
 """The maximum number of enabled steps that are listed. Recently sent messages are preferred."""
+UNRECORDED = "nothing, but a later restart or message shows that the process took a step after this line"
 
 
 @immutable
@@ -55,11 +56,14 @@ class Refusal:
 def explain_rejection(replay: ClusterReplay, problem: StepNotAllowedError) -> Refusal:
     """Build the full explanation of a rejected step."""
     progress = replay.processes[problem.process]
-    place = problem.place or progress.place()
-    line = next(s for at, s in enumerate(progress.current.iter_steps()) if progress.current.line_of(at) == place.line)
+    if problem.place is None and not progress.has_steps_left:  # The step is an inferred one.
+        place, line = progress.last_place(), None
+    else:
+        place, run = problem.place or progress.place(), progress.current
+        line = next(item for at, item in enumerate(run.iter_steps()) if run.line_of(at) == place.line)
     trace, places = _find_causal_past(replay, progress, line)
     try:
-        recorded = _describe_recorded(replay, progress, line)
+        recorded = UNRECORDED if line is None else _describe_recorded(replay, progress, line)
     except InvalidValueError as wrong:
         raise InvalidTraceError(place.file, place.line, str(wrong)) from None
     given = "" if problem.expected is None else _describe_step(replay, progress, problem.expected)
@@ -171,12 +175,11 @@ def _shrink_model(replay: ClusterReplay) -> Model:
 
 
 def _find_causal_past(
-    replay: ClusterReplay, progress: Progress, line: Line
+    replay: ClusterReplay, progress: Progress, line: Line | None
 ) -> tuple[Trace, tuple[Location | None, ...]]:
     """Return the last steps that causally precede the rejected one, as a trace and their locations."""
     frontier = {progress.index: len(replay.taken)}
-    letter = None if line.sender is None else replay.find_letter(line.sender, line.letter or 0)
-    if letter is not None and line.sender is not None:
+    if line is not None and line.sender is not None and (letter := replay.find_letter(line.sender, line.letter or 0)):
         _add_dependency(frontier, replay.by_address[line.sender], letter.sent_in)
     kept: list[ReplayedStep] = []
     states: dict[int, int] = {}

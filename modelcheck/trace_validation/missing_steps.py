@@ -155,15 +155,11 @@ def infer_missing_step(replay: ClusterReplay, progress: Progress, ready: deque[i
         known = by_number.get(progress.next_letter)
         text = known.message if known is not None else msgspec.json.encode([packet.message, *packet.arguments])
         record_send(replay, progress, (packet.receiver.kind, packet.receiver.number, text), ready)
-    replay.lost.append((_last_line(progress), len(replay.taken)))
     take(replay, progress, progress.state, expected, None, letter)
+    replay.lost.append((progress.last_place(), len(replay.taken) - 1))
     replay.unmatched_receipts.pop((progress.index, progress.run), None)
     progress.is_run_closed = True
     return True
-
-
-def _last_line(progress: Progress) -> Location:
-    return Location(progress.history.file, progress.current.line_of(progress.current.length - 1))
 
 
 def _first_letter(

@@ -73,7 +73,7 @@ def validate(protocol: Protocol, traces: Traces, outside: frozenset[str] = froze
     traced = {history.process for history in traces.histories}
     return ValidationResult(
         model=model,
-        steps=len(replay.taken) - sum(at < len(replay.taken) for _, at in replay.lost),
+        steps=len(replay.taken) - len(replay.lost),
         processes=len(traced),
         lost=(
             *(LostStep(after, describe_step(model, replay.taken[at].expected.step)) for after, at in replay.lost),

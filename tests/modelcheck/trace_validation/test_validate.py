@@ -579,3 +579,17 @@ def _take_step(model: Model, state: State, name: Name, line: Line) -> State | No
 def test_invalid_trace_error_is_picklable() -> None:
     problem = pickle.loads(pickle.dumps(InvalidTraceError("node1.ndjson", 7, "invalid step")))
     assert str(problem) == "node1.ndjson:7: invalid step"
+
+
+def test_validate_rejects_inferred_step_that_reuses_a_token() -> None:
+    protocol = protocol_of(
+        "protocol grab\nprocess node:\n    won: bool = false\nmessage hello()\non hello() from peer: pass\n"
+        "action grab:\n    won := true\n    broadcast hello()\nleader if won with token 1\n"
+    )
+    won = {"won": True, "armed": []}
+    start = {"event": "start", "letter": 0, "state": {"won": False, "armed": []}}
+    grab = {"event": "grab", "state": won, "sent": [["node", 1, 0, ["hello"]]]}
+    receipt = {"event": "receive", "from": ["node", 1], "letter": 0, "message": ["hello"], "state": won}
+    files = hand_made(protocol, "node", {"node": 2}, {0: [start, grab, receipt], 1: [start]})
+    file, line, reason = locate_rejection(files, protocol)
+    assert (file, line) == ("node2.ndjson", 2) and "one_leader_per_token" in reason
