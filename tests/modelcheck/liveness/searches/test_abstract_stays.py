@@ -9,6 +9,7 @@ from oneleader import api
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.compilation_check import requests
+from oneleader.modelcheck.liveness.graphs import compilation
 from oneleader.modelcheck.liveness.graphs.stays_graphs import StaysGraphs
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.liveness.results import Reason
@@ -148,3 +149,17 @@ def test_verdict_names_method_unless_disabled(monkeypatch, tmp_path):
         assert (result["holds"], result.get("method")) == (True, method)
     assert_golden(ROOT / "tests/cli/golden/check_abstract_stays.txt", check())
     assert "`stays` by clock abstraction for 4 nodes" in check("--verbose")
+
+
+def test_small_abstract_graph_does_not_wait_for_an_optimized_build(monkeypatch):
+    expected = []
+    load_tiered = compilation.load_tiered
+
+    def load(program, run, *, expect_long_search):
+        expected.append(expect_long_search)
+        return load_tiered(program, run)
+
+    monkeypatch.setattr(compilation, "load_tiered", load)
+    (case,) = list_cases(FOUR)
+    assert check_stays(*case, Limits(), may_abstract=True).holds
+    assert expected and not any(expected)

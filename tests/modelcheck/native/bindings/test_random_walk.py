@@ -6,6 +6,7 @@ import pytest
 
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.native.bindings import random_walk
 from oneleader.modelcheck.native.bindings.engine import NativeSearch, build_explorer
 from oneleader.modelcheck.native.bindings.random_walk import WalkResult, compile_walker, walk
 from oneleader.modelcheck.native.bindings.trace_reconstruction import without_loops
@@ -71,3 +72,16 @@ def test_walks_find_bug_that_needs_four_elections() -> None:
 def test_without_loops_removes_cycles_from_path() -> None:
     a, b, c, d = ((number,) for number in range(4))
     assert without_loops([a, b, b, c, b, d]) == (a, b, d)
+
+
+def test_models_share_one_engine_but_not_its_state(monkeypatch):
+    sources = set()
+    finish_build = random_walk.finish_build
+    monkeypatch.setattr(
+        random_walk, "finish_build", lambda item, run: sources.add(item.text) or finish_build(item, run)
+    )
+    small = compile_walker(models.model(models.VOTING, (2,), {"term": 1}), Reductions(), is_brief=True)
+    alone = walk(small, Limits(), 1, 200).outcome
+    large = compile_walker(models.model(models.VOTING, (5,), {"term": 9}), Reductions(), is_brief=True)
+    assert walk(large, Limits(), 1, 200).outcome.states > alone.states == walk(small, Limits(), 1, 200).outcome.states
+    assert sorted("walks_run" in source for source in sources) == [False, False, True]
