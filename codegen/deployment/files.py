@@ -4,16 +4,22 @@ from __future__ import annotations
 
 import json
 import re
+import textwrap
 from collections.abc import Mapping, Sequence
 from itertools import chain, count
 
+from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.module import Module
 from oneleader.codegen.python.names import attribute_name
+from oneleader.codegen.python.package import generate_package
+from oneleader.codegen.python.template_values import RuntimeSupport
 from oneleader.codegen.python.wheel import Wheel
 from oneleader.codegen.templates import create_environment
+from oneleader.runtime.configuration.exclusion import explain_overlap
+from oneleader.runtime.configuration.first_start import choose_first_start
+from oneleader.runtime.configuration.schema import Config
 from oneleader.spec.analysis.constants import list_size_assumptions
 from oneleader.spec.analysis.founders import find_founder_variables
-from oneleader.spec.environment import StateLoss, find_state_losses
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import GivenConstraint, OnAction, Protocol, Variable
 from oneleader.spec.types import BoolType, EnumType, IntType, Value, kind_of
@@ -37,6 +43,7 @@ NOT_TEXT_IN_YAML = re.compile(r"y|n|yes|no|on|off|true|false|null|[0-9].*")
 
 TEMPLATES = create_environment("oneleader.codegen.deployment")
 TEMPLATES.filters["scalar"] = lambda name: json.dumps(name) if NOT_TEXT_IN_YAML.fullmatch(name) else name
+TEMPLATES.filters["comment"] = lambda text: textwrap.fill(text, 116, initial_indent="# ", subsequent_indent="# ")
 
 Examples = Mapping[tuple[str, str], Sequence[Value]]
 """A value for each process, by the process type and the name of a `given` constant."""
@@ -78,13 +85,17 @@ class Deployment:
     """A line of TOML with example values for each `given` constant. Only the local trial uses it as it is."""
     actions: str
     """The list of the spec's actions as text, or an empty string if it has none."""
-    guards_state: bool
-    """Whether the nodes have durable state whose loss they must notice, so that `bootstrap` applies."""
+    bootstrap: str | None
+    """The default of that setting, or None if the nodes have no state whose loss they must notice."""
+    overlap: str
+    """Why the nodes cannot guarantee one leader at a time, or an empty string if they can."""
     port: int = PORT
     http_port: int = HTTP_PORT
 
 
-def render_deployment(protocol: Protocol, wheel: Wheel, examples: Examples | None = None) -> tuple[Module, ...]:
+def render_deployment(
+    protocol: Protocol, wheel: Wheel, support: RuntimeSupport, examples: Examples | None = None
+) -> tuple[Module, ...]:
     """Render all deployment files. `examples` replaces the default values of the `given` constants."""
     app = to_host_name(wheel.name)
     groups = list_groups(protocol, app)
@@ -94,25 +105,28 @@ def render_deployment(protocol: Protocol, wheel: Wheel, examples: Examples | Non
         for declared in kind.timers
     )
     names = [
-        f'"{group.kind}{number}"'
+        f"{group.kind}{number}"
         for declared in find_founder_variables(protocol)[:1]
         for group in groups
         for number in range(1, group.count + 1)
         if group.kind == kind_of(declared.type)
     ]
-    founders = f"[{', '.join(names)}]" if names else ""
+    founders = json.dumps(names) if names else ""
     me = f"{groups[0].kind}1"
     given = _format_given(protocol, groups, examples or {})
     events = (handler.event for handler in protocol.handlers)
     spontaneous = list(dict.fromkeys(event.name for event in events if isinstance(event, OnAction)))
     actions = json.dumps(spontaneous) if spontaneous else ""
-    guards_state = any(
-        any(variable.durable for variable in kind.variables)
-        and StateLoss.DISK not in find_state_losses(protocol.faults, kind.name)
-        for kind in protocol.kinds
-    )
+    # The node's own rules decide what it needs, so that the files cannot disagree with it.
+    files = {module.name: module.text for module in generate_package(protocol, support=support)}
+    with load_modules(protocol, files) as modules:
+        kinds = {kind: module.PROCESS for kind, module in modules.items()}
+        bootstrap = choose_first_start(Config(app, me, "state", founders=tuple(names)), kinds).bootstrap
+        overlap = explain_overlap(kinds, {group.kind: group.count for group in groups})
     context = vars(
-        Deployment(app, wheel.name, wheel.package, groups, me, tuple(timers), founders, given, actions, guards_state)
+        Deployment(
+            app, wheel.name, wheel.package, groups, me, tuple(timers), founders, given, actions, bootstrap, overlap
+        )
     )
     return tuple(
         Module(name.format(app=app), TEMPLATES.get_template(template).render(context))

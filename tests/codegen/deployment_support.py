@@ -2,19 +2,27 @@
 
 from __future__ import annotations
 
+from functools import cache
 from typing import Any
 
 import yaml
 
+from oneleader.api.guarantees import check_runtime_support
 from oneleader.codegen.deployment.files import render_deployment
 from oneleader.codegen.python.wheel import Wheel, wheel_name
 from oneleader.spec.typechecking.typecheck import load
 from tests.paths import ROOT
 
 
+@cache
 def files(name: str) -> dict[str, str]:
     protocol, _ = load(ROOT / "spec" / "protocols" / f"{name}.elect")
-    return {one.name: one.text for one in render_deployment(protocol, Wheel(wheel_name(protocol), "1.0"))}
+    return {
+        one.name: one.text
+        for one in render_deployment(
+            protocol, Wheel(wheel_name(protocol), "1.0"), check_runtime_support(protocol, jobs=1)
+        )
+    }
 
 
 RAFT = files("raft")

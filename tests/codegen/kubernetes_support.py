@@ -185,8 +185,13 @@ class Kubelet:
             return pattern.sub(lambda match: replacements[match[0]], text)
 
         for mount in container["volumeMounts"]:
-            for file, text in self._read_files(volumes[mount["name"]]).items():
-                (mounts[mount["mountPath"]] / file).write_text(localize(text), encoding="utf-8")
+            target, files = mounts[mount["mountPath"]], self._read_files(volumes[mount["name"]])
+            if "subPathExpr" in mount:
+                target.rmdir()
+                target.write_text(files[localize(mount["subPathExpr"])], encoding="utf-8")
+            else:
+                for file, text in files.items():
+                    (target / file).write_text(localize(text), encoding="utf-8")
         program = ["-c", "exit(1)"] if container["image"] == BROKEN_IMAGE else ["-m", "oneleader.generated.production"]
         command = [sys.executable, *program, *map(localize, container["args"])]
         probe = container["readinessProbe"]["httpGet"]

@@ -13,6 +13,7 @@ import msgspec
 import pytest
 
 from oneleader.codegen.deployment.files import list_groups, render_deployment
+from oneleader.codegen.python.template_values import UNCHECKED
 from oneleader.codegen.python.wheel import Wheel
 from oneleader.generated.raft.node import PROCESS
 from oneleader.runtime.config import Config, read_config, settings_of
@@ -66,7 +67,7 @@ check one: 3 a_b, 3 a__b
 
 def test_member_hostnames_are_unique() -> None:
     protocol, _ = check(Source("alike.elect", ALIKE))
-    made = {one.name: one.text for one in render_deployment(protocol, Wheel("alike", "1.0"))}
+    made = {one.name: one.text for one in render_deployment(protocol, Wheel("alike", "1.0"), UNCHECKED)}
     members = tomllib.loads(made["compose.node.toml"])["members"]
     assert len(set(members.values())) == len(members) == 6
     assert {address.split(":")[0] for address in members.values()} == set(
@@ -131,11 +132,16 @@ def test_kubernetes_config_members_match_pods(tmp_path: Path) -> None:
 def test_kubernetes_manifests_are_consistent(name: str) -> None:
     found = documents(files(name)["kubernetes.yaml"])
     kinds = [one["kind"] for one in found]
-    assert kinds[:2] == ["ConfigMap", "Service"]
-    assert set(kinds[2:]) == {"PodDisruptionBudget", "StatefulSet"}
+    assert kinds[:3] == ["ConfigMap", "Service", "NetworkPolicy"]
+    assert set(kinds[3:]) == {"PodDisruptionBudget", "StatefulSet"}
     service = found[1]["spec"]
-    assert service["clusterIP"] == "None"
-    for budget, pods in zip(found[2::2], found[3::2], strict=True):
+    assert (service["clusterIP"], service["publishNotReadyAddresses"]) == ("None", True)
+    policy = found[2]["spec"]
+    nodes, http = policy["ingress"]
+    assert policy["podSelector"] == {"matchLabels": service["selector"]}
+    assert nodes == {"ports": [{"port": 7000}], "from": [{"podSelector": policy["podSelector"]}]}
+    assert [list(source["podSelector"]["matchLabels"].values()) for source in http["from"]] == [["true"]]
+    for budget, pods in zip(found[3::2], found[4::2], strict=True):
         labels = pods["spec"]["template"]["metadata"]["labels"]
         chosen = pods["spec"]["selector"]["matchLabels"]
         assert budget["spec"]["selector"]["matchLabels"].items() == chosen.items() <= labels.items()
@@ -147,7 +153,12 @@ def test_kubernetes_manifests_are_consistent(name: str) -> None:
         volumes = {one["name"] for one in spec["volumes"]}
         volumes |= {one["metadata"]["name"] for one in pods["spec"]["volumeClaimTemplates"]}
         assert {mount["name"] for mount in container["volumeMounts"]} == volumes
-        (term,) = spec["affinity"]["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]
+        (secret,) = (volume["name"] for volume in spec["volumes"] if "secret" in volume)
+        (key,) = (mount for mount in container["volumeMounts"] if mount["name"] == secret)
+        assert key["subPathExpr"] == f"{container['args'][1]}.key"
+        assert key["mountPath"] == tomllib.loads(found[0]["data"]["node.toml"])["tls"]["key"]
+        assert pods["spec"]["podManagementPolicy"] == "Parallel" and "affinity" not in spec
+        (term,) = spec["topologySpreadConstraints"]
         assert term["labelSelector"]["matchLabels"] == chosen
 
 
@@ -199,11 +210,28 @@ def test_systemd_unit_passes_verification(tmp_path: Path) -> None:
     assert (done.returncode, told) == (0, []), done.stderr
 
 
-@pytest.mark.parametrize(("name", "is_set"), [("production", True), ("production_members", True), ("ring", False)])
-def test_configurations_found_the_cluster_with_all_members_if_nodes_have_state(name: str, is_set: bool) -> None:
+def list_configurations(name: str) -> list[str]:
     rendered = files(name)
-    for file in ("node.example.toml", "compose.node.toml", "kubernetes.yaml"):
-        assert bool(re.search(r'(?m)^ *bootstrap = "all"$', rendered[file])) == is_set
+    config_map = documents(rendered["kubernetes.yaml"])[0]
+    return [rendered["node.example.toml"], rendered["compose.node.toml"], config_map["data"]["node.toml"]]
+
+
+@pytest.mark.parametrize(
+    ("name", "needs_init"),
+    [("production", False), ("production_register", True), ("production_members", True), ("ring", False)],
+)
+def test_files_mention_init_only_if_the_spec_needs_it_and_never_run_it(name: str, needs_init: bool) -> None:
+    lines = [line for text in files(name).values() for line in text.splitlines() if "-election init" in line]
+    assert len(lines) == (4 if needs_init else 0)
+    assert all(line.startswith("#") for line in lines)
+    assert not any("bootstrap" in tomllib.loads(text) for text in list_configurations(name))
+
+
+@pytest.mark.parametrize(("name", "may_overlap"), [("production", False), ("prevote", True), ("ring", True)])
+def test_overlap_is_left_for_the_user_to_accept(name: str, may_overlap: bool) -> None:
+    for text in list_configurations(name):
+        assert "exclusive" not in tomllib.loads(text)
+        assert ("exclusive" in tomllib.loads(text.replace("#exclusive = false", "exclusive = false"))) == may_overlap
 
 
 def test_systemd_restarts_a_node_however_it_has_ended() -> None:

@@ -4,7 +4,6 @@ Throughout each test, the stand-in for the kubelet asserts that no token repeats
 """
 
 import contextlib
-from base64 import b64encode
 
 import pytest
 import yaml
@@ -20,6 +19,7 @@ STATEFUL_SETS = "/apis/apps/v1/namespaces/default/statefulsets"
 COLLECTIONS = {
     "ConfigMap": f"{CORE}/configmaps",
     "Service": f"{CORE}/services",
+    "NetworkPolicy": "/apis/networking.k8s.io/v1/namespaces/default/networkpolicies",
     "PodDisruptionBudget": "/apis/policy/v1/namespaces/default/poddisruptionbudgets",
     "StatefulSet": STATEFUL_SETS,
 }
@@ -81,14 +81,18 @@ class Deployment:
         return self.kubelet.wait_until(lambda: pod in pods and pods[pod].exit_status, f"the exit of {pod}")
 
 
-def build_secret(folder):
+def store_tls_files(api, folder):
     signer = authority(folder, "authority")
     paths = {"authority.pem": signer.certificate}
     for name in (f"node{number}" for number in range(1, len(PODS) + 1)):
         signed = signer.sign(name, f"{name}.{APP}")
         paths |= {f"{name}.pem": signed.certificate, f"{name}.key": signed.key}
-    data = {name: b64encode(path.read_bytes()).decode() for name, path in paths.items()}
-    return {"metadata": {"name": f"{APP}-tls"}, "data": data}
+    for collection, name, field, suffix in (
+        ("configmaps", "certificates", "data", ".pem"),
+        ("secrets", "keys", "stringData", ".key"),
+    ):
+        data = {file: path.read_text() for file, path in paths.items() if file.endswith(suffix)}
+        api.post(f"{CORE}/{collection}", json={"metadata": {"name": f"{APP}-{name}"}, field: data}).raise_for_status()
 
 
 @pytest.fixture
@@ -102,7 +106,7 @@ def deployment(tmp_path, feature_gates):
     (tmp_path / "control").mkdir()
     control_plane = ControlPlane(tmp_path / "control", feature_gates)
     with control_plane.run() as api, contextlib.closing(Kubelet(api, tmp_path)) as kubelet:
-        api.post(f"{CORE}/secrets", json=build_secret(tmp_path)).raise_for_status()
+        store_tls_files(api, tmp_path)
         for manifest in yaml.safe_load_all(files("production")["kubernetes.yaml"]):
             response = api.post(COLLECTIONS[manifest["kind"]], json=manifest, params={"fieldValidation": "Strict"})
             assert response.is_success, response.text
@@ -172,8 +176,7 @@ def test_more_replicas_stay_out_until_the_cluster_starts_over(deployment):
     # This is the manual's procedure for changing the number of nodes.
     deployment.change_spec(replicas=0)
     kubelet.wait_until(lambda: not kubelet.pods, "the end of all pods")
-    deployment.replace_in_config("bootstrap", f"tokens-above = {last_token + 1000}\nbootstrap")
     for pod in PODS:
         deployment.delete_volume(pod)
     deployment.change_spec(replicas=5)
-    assert deployment.wait_for_leader(PODS) > last_token + 1000
+    assert deployment.wait_for_leader(PODS) > last_token

@@ -117,7 +117,7 @@ class Cluster:
     def bootstrap(self):
         self.prepare(*self.names)
         self.control("enable --now", *self.names)
-        if self.config["bootstrap"] == "command":
+        if self.config.get("bootstrap") == "command" or self.config.keys() & {"founders", "tokens-above"}:
             next(iter(self.names)).run(quote_guide(f"{APP} init"))
         self.settle()
 

@@ -10,9 +10,9 @@ pytestmark = [pytest.mark.slow, *NEEDS_ENGINES]
 under_run = pytest.mark.parametrize("cluster", ["run"], indirect=True)
 
 
-@pytest.mark.parametrize("bootstrap", ["command", "all"])
+@pytest.mark.parametrize("bootstrap", ["command", None])
 def test_hosts_of_a_new_cluster_start_one_after_another(cluster, bootstrap):
-    cluster.config["bootstrap"] = bootstrap
+    cluster.config |= {"bootstrap": bootstrap} if bootstrap else {}
     cluster.copy_environment("production")
     cluster.prepare(*cluster.names)
     for host in cluster.names:

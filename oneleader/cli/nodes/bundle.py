@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 
 from oneleader import __version__
-from oneleader.cli.nodes.deployment import plan_deployment
+from oneleader.cli.nodes.deployment import plan_deployment, require_deployment_folder
 from oneleader.cli.nodes.generate import (
     NOTHING_WRITTEN,
     ONLY_WRITTEN,
@@ -42,13 +42,12 @@ def run(request: BundleOptions) -> None:
             fail(f"--out: {request.out} is not a directory and cannot be created")
         if request.version:  # Otherwise the name has a hash of the code, which is not known yet.
             require_output(request.out / wheel.file, kinds.WHEEL)
-        deployment = (
-            plan_deployment(request.with_deployment, protocol, wheel) if request.with_deployment is not None else {}
-        )
+        require_deployment_folder(request.with_deployment)
     warnings, predecessor = vet_spec(protocol, request)
     follows = None if predecessor is None else predecessor.follows
     with announce(request, PROVING_EQUIVALENCE, known=[*warnings, NOTHING_WRITTEN]):
         generated = emit(protocol, wheel.package, follows=follows, jobs=request.jobs)
+        deployment = plan_deployment(request.with_deployment, protocol, wheel, generated.support)
     if not request.version:
         wheel = Wheel(wheel.name, wheel_version(protocol, __version__, generated.files))
     with exit_on_error(str(request.out)):

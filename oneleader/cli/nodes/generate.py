@@ -12,7 +12,7 @@ from oneleader.api.checking import select_checks
 from oneleader.api.generating import GeneratedPackage, build_package, validate_package_directory, write_package
 from oneleader.api.guarantees import check_spec_obligations, describe_node_losses
 from oneleader.cli.nodes import generate_tests
-from oneleader.cli.nodes.deployment import plan_deployment
+from oneleader.cli.nodes.deployment import plan_deployment, require_deployment_folder
 from oneleader.cli.nodes.preflight import print_warnings, shrink_check, vet_or_exit
 from oneleader.cli.nodes.unattended import warn_about_requests
 from oneleader.cli.nodes.upgrade_options import VerifiedUpgrade, print_discarded, print_upgrade_advice, verify_upgrade
@@ -44,9 +44,7 @@ def run(request: GenerateOptions) -> None:
         with exit_on_error(str(request.out)):
             name = validate_package_directory(request.out)
         wheel = Wheel(wheel_name(protocol), wheel_version(protocol, __version__))
-        deployment = (
-            plan_deployment(request.with_deployment, protocol, wheel) if request.with_deployment is not None else {}
-        )
+        require_deployment_folder(request.with_deployment)
         plan = None
         if request.with_tests is not None:
             plan = generate_tests.plan_tests(request.with_tests, request.out, protocol, request.runtime_from)
@@ -54,6 +52,7 @@ def run(request: GenerateOptions) -> None:
     follows = None if predecessor is None else predecessor.follows
     with announce(request, PROVING_EQUIVALENCE, known=[*warnings, NOTHING_WRITTEN]):
         generated = emit(protocol, name, request.runtime_from, follows, request.jobs)
+        deployment = plan_deployment(request.with_deployment, protocol, wheel, generated.support)
     tests: dict[Path, str] = {}
     steps = None
     if plan is not None:
