@@ -118,14 +118,20 @@ def _describe_operation(evidence: Evidence, deployment: Deployment) -> Iterator[
         name = state("setting.key", key=key)
         return SettingRow(name=name, value=value, coverage=coverage, reason=state(f"covered.{reason}"))
 
+    bootstrap: Text = state("setting.none")
+    if deployment.bootstrap is not None:
+        bootstrap = _mark_default(deployment.bootstrap, None if settings.bootstrap == "quorum" else settings.bootstrap)
     if evidence.has_guarantee_for(Guarantee.REJOIN, max(size or 0 for size in deployment.sizes)):
-        yield build_row("bootstrap", settings.bootstrap, Coverage.FULL, f"bootstrap_{settings.bootstrap}")
+        yield build_row("bootstrap", bootstrap, Coverage.FULL, f"bootstrap_{deployment.bootstrap or 'unused'}")
     elif not settings.uses_lock_service:
-        yield build_row("bootstrap", settings.bootstrap, Coverage.FULL, "bootstrap_unused")
+        yield build_row("bootstrap", bootstrap, Coverage.FULL, "bootstrap_unused")
     if settings.wanted_members:
         yield build_row("wanted-members", ", ".join(settings.wanted_members), Coverage.PARTIAL, "wanted_members")
-    if settings.tokens_above:
-        yield build_row("tokens-above", str(settings.tokens_above), Coverage.PARTIAL, "tokens_above")
+    floor = _mark_default(str(deployment.tokens_above), settings.tokens_above)
+    if deployment.is_clock_covered:
+        yield build_row("tokens-above", floor, Coverage.FULL, "clock_tokens")
+    elif deployment.tokens_above:
+        yield build_row("tokens-above", floor, Coverage.PARTIAL, "tokens_above")
     if settings.grants_locks:
         yield build_row("locks", state("setting.set"), Coverage.PARTIAL, "locks")
     if settings.is_unauthenticated:

@@ -92,13 +92,13 @@ def list_runtime_assumptions(evidence: Evidence) -> Iterator[Fact]:
     if evidence.has_guarantee(Guarantee.EXCLUSIVE):
         yield Fact(about=state("topic.exclusive"), text=state("assumption.exclusive"))
     if evidence.has_guarantee(Guarantee.REJOIN):
-        bootstrap = "quorum" if evidence.deployment is None else evidence.deployment.settings.bootstrap
-        founding = {"quorum": "first_start", "all": "founding", "command": "founding_by_command"}[bootstrap]
-        for kind in (founding, "backup", "one_process"):
+        for kind in ("some_state", "backup", "one_process"):
             yield Fact(about=state("topic.rejoin"), text=state(f"assumption.{kind}"))
         if evidence.restored:
             variables = ", ".join(f"`{name}`" for name in evidence.restored)
             yield Fact(about=state("topic.rejoin"), text=state("assumption.restored", variables=variables))
+    if evidence.deployment is not None and evidence.deployment.is_clock_covered:
+        yield Fact(about=state("topic.token"), text=state("assumption.clock_tokens"))
 
 
 def _describe_sizes(evidence: Evidence, guarantee: Guarantee) -> Statement:

@@ -170,10 +170,11 @@ class NodeSettings(Part, frozen=True):
     clock_drift: str | None
     exclusive: bool | None
     uses_lock_service: bool
-    actions: tuple[str, ...] = ()
-    bootstrap: Literal["quorum", "all", "command"] = "quorum"
+    # None means that the key is absent. The defaults are those of the formats that lack these fields.
+    actions: tuple[str, ...] | None = ()
+    bootstrap: Literal["quorum", "all", "command"] | None = "quorum"
     wanted_members: tuple[str, ...] = ()
-    tokens_above: int | Literal["clock"] = 0
+    tokens_above: int | Literal["clock"] | None = 0
     grants_locks: bool = False
     is_unauthenticated: bool = False
 

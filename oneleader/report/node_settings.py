@@ -6,6 +6,7 @@ Only the keys of `NodeSettings` are ever copied, so addresses, paths, URLs and c
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
 
 from oneleader.codegen.python.in_memory import load_modules
@@ -66,6 +67,9 @@ class Deployment:
         timers: The durations of all timers, including those that the settings do not override.
         lease_terms: The terms for one leader at a time, or None if the spec does not confirm its leadership.
         warnings: The warnings that a node prints about these settings.
+        bootstrap: The value of that setting which applies, or None if the nodes have no state to lose.
+        tokens_above: The value of that setting which applies.
+        shifts_terms: Whether the spec's steps are the same at any term, so that the first one does not matter.
     """
 
     settings: NodeSettings
@@ -74,6 +78,14 @@ class Deployment:
     timers: Mapping[str, Timer]
     lease_terms: LeaseTerms | None
     warnings: tuple[str, ...]
+    bootstrap: str | None
+    tokens_above: int | str
+    shifts_terms: bool
+
+    @property
+    def is_clock_covered(self) -> bool:
+        """Whether the first token comes from the clock, and the results hold for it as they do for a small one."""
+        return self.tokens_above == "clock" and self.shifts_terms
 
 
 def read_node_settings(path: Path) -> NodeSettings:
@@ -99,17 +111,24 @@ def read_node_settings(path: Path) -> NodeSettings:
     )
 
 
-def resolve_deployment(settings: NodeSettings, protocol: Protocol, files: Mapping[str, str]) -> Deployment:
+def resolve_deployment(
+    settings: NodeSettings, protocol: Protocol, files: Mapping[str, str], *, is_strict: bool = True
+) -> Deployment:
     """Validate the settings as a node that can lead would, with the generated package in `files`.
+
+    Unless `is_strict` is set, accept the overlap of leaders and the timers that nodes accepted before 0.10.0.
 
     Raises:
         ConfigError: Such a node would refuse to start.
     """
     from oneleader.runtime.config import Config, settings_of
+    from oneleader.runtime.configuration.first_start import can_start_from_clock
 
     leading = protocol.kinds[0].name if protocol.leader is None else protocol.leader.kind
     with load_modules(protocol, files) as modules:
         kinds = {kind: module.PROCESS for kind, module in modules.items()}
+        if not is_strict:
+            kinds = {kind: replace(process, checked_timers=()) for kind, process in kinds.items()}
         members = number_members(settings.members, kinds)
         config = Config(
             cluster="report",
@@ -122,7 +141,7 @@ def resolve_deployment(settings: NodeSettings, protocol: Protocol, files: Mappin
             given=settings.given,
             cleanup=settings.cleanup,
             clock_drift=settings.clock_drift,
-            exclusive=settings.exclusive,
+            exclusive=settings.exclusive if is_strict else False,
             actions=settings.actions,
             bootstrap=settings.bootstrap,
             wanted_members=settings.wanted_members,
@@ -143,6 +162,9 @@ def resolve_deployment(settings: NodeSettings, protocol: Protocol, files: Mappin
         {name: timer for of_kind in timers.values() for name, timer in of_kind.items()},
         validated.lease_terms,
         validated.warnings,
+        validated.config.bootstrap,
+        validated.config.tokens_above or 0,
+        can_start_from_clock(kinds),
     )
 
 

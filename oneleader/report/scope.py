@@ -18,7 +18,7 @@ class Scope:
     is_thorough: bool = False
 
     def is_strict(self) -> bool:
-        """Return whether the spec is judged as `check` does by default, and not only by each declared search."""
+        """Return whether the spec and the settings are judged as `check` and a node do by default today."""
         return True
 
     def runs_later_checks(self, default: bool, *, is_proved: bool, has_counterexample: bool) -> bool:

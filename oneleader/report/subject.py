@@ -69,7 +69,7 @@ class Subject:
     @property
     def idle_actions(self) -> tuple[str, ...]:
         """The actions of the spec that the configured nodes do not run."""
-        running = self.actions if self.deployment is None else self.deployment.settings.actions
+        running = self.actions if self.deployment is None else self.deployment.settings.actions or ()
         return tuple(name for name in self.actions if name not in running)
 
     @property

@@ -6,6 +6,7 @@ from msgspec.structs import replace
 
 from oneleader.report.changes import build_changes_section
 from oneleader.report.deployment import build_deployment_section, disclaim_settings
+from oneleader.report.earlier.first_start import SOME_STATE, restore_first_start
 from oneleader.report.earlier.format_1 import convert_quotations
 from oneleader.report.earlier.format_4 import convert_to_format_4
 from oneleader.report.earlier.format_7 import convert_to_format_7
@@ -18,9 +19,9 @@ from oneleader.report.earlier.formats import (
     FIRST_FORMAT_WITH_WORDING,
 )
 from oneleader.report.earlier.statements import restore_statements
-from oneleader.report.earlier.wordings import map_statements, restrict_to_wording
+from oneleader.report.earlier.wordings import restrict_to_wording
 from oneleader.report.evidence import Evidence
-from oneleader.report.model import Report, Statement, get_kind, state
+from oneleader.report.model import Report, get_kind
 from oneleader.report.scenario import build_scenario_section
 from oneleader.report.wording import Wording
 from oneleader.spec.protocol import Protocol
@@ -36,6 +37,8 @@ def convert_content(report: Report, evidence: Evidence, report_format: int, word
     if report_format < FIRST_FORMAT_WITH_LOSSES:
         deployment = build_deployment_section(evidence, holds=report.standing.holds)
         report = replace(report, losses=(), deployment=deployment)
+    if SOME_STATE not in wording.phrases:
+        report = restore_first_start(report, has_command=report_format >= FIRST_FORMAT_WITH_EDIT)
     if report_format < FIRST_FORMAT_WITH_SUBJECT:
         report = convert_to_format_4(report, evidence)
     if report_format < FIRST_FORMAT_WITH_DESIGN:
@@ -51,16 +54,12 @@ def convert_words(report: Report, protocol: Protocol, report_format: int, wordin
 
 
 def _convert_to_format_6(report: Report, evidence: Evidence) -> Report:
-    def convert(statement: Statement) -> Statement:
-        return state("assumption.founding") if statement.kind == "assumption.founding_by_command" else statement
-
     changes = report.changes
     commands = (replace(fact, text=str(fact.text).replace(" --clauses CLAUSES", "")) for fact in report.again)
     return replace(
         report,
         edit=None,
         again=tuple(commands),
-        assumptions=map_statements(report.assumptions, convert),
         changes=changes and build_changes_section(changes.baseline, report.spec.text, has_comments=False),
         scenario=report.scenario and build_scenario_section(evidence.subject, None),
     )

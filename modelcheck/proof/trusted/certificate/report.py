@@ -10,11 +10,14 @@ from oneleader.modelcheck.proof.trusted.certificate.layout import (
     REDUCED,
 )
 from oneleader.modelcheck.proof.trusted.recovery.claims import DISCLAIMER, describe_recovery
-from oneleader.modelcheck.proof.trusted.runtime_models.claims import describe_claim, list_assumptions
+from oneleader.modelcheck.proof.trusted.runtime_models.claims import SOME_STATE, describe_claim, list_assumptions
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import MEMBERSHIP_THEOREM, THEOREM_TEXT
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT
 from oneleader.modelcheck.source_check.result import SourceCheck
+
+REWORDED_IN_VERSION_8 = {SOME_STATE: "a node without its state file reaches a peer that remembers it within a second"}
+"""What the earlier versions assume instead, because their nodes could found a cluster without all members."""
 
 
 def render_report(manifest: dict[str, Any]) -> str:
@@ -55,6 +58,7 @@ def render_report(manifest: dict[str, Any]) -> str:
         claims = describe_recovery([(recovery_proof["goal"], recovery_proof["size"]) for recovery_proof in recovery])
         lines += ["## Recovery", "", *(f"- {claim}" for claim in claims), "", f"In each case, {DISCLAIMER}.", ""]
     guarantees = {Guarantee(claimed["name"]): claimed["largest_size"] for claimed in manifest.get("guarantees", ())}
+    earlier = REWORDED_IN_VERSION_8 if manifest["version"] < 8 else {}
     for claimed in manifest.get("guarantees", ()):
         guarantee = Guarantee(claimed["name"])
         restored = claimed.get("basis", {}).get("restored", ())
@@ -64,7 +68,7 @@ def render_report(manifest: dict[str, Any]) -> str:
             "",
             claim,
             "",
-            *(f"- {line}" for line in list_assumptions(guarantee, guarantees, restored)),
+            *(f"- {earlier.get(line, line)}" for line in list_assumptions(guarantee, guarantees, restored)),
             "",
         ]
     scope = "It covers no other liveness property." if recovery else "It covers safety only, not liveness."

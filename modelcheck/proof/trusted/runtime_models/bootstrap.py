@@ -1,7 +1,7 @@
-"""Model how nodes with `bootstrap = "all"` decide that they may found the cluster instead of rejoining it.
+"""Model how nodes decide that they may found the cluster instead of rejoining it.
 
-The model of rejoining assumes that a node which loses its disk takes no step before it has rejoined. By default, the
-runtime ensures that only if a peer answers in time. This model has no time limit, and its messages stay deliverable
+The model of rejoining assumes that a node which loses its disk takes no step before it has rejoined. This model
+discharges that assumption, unless all nodes lose their disks. It has no time limit, and its messages stay deliverable
 forever. It shows that a node founds the cluster only if all states were empty at an instant after it last lost its own.
 Such an instant is the initial state of the model of rejoining, and a node that loses its disk later must rejoin.
 

@@ -15,13 +15,14 @@ CLAIMS = {
     Guarantee.EXCLUSIVE: "at most one leader acts at a time, and tokens never fall",
     Guarantee.REJOIN: "rejoining after a lost disk keeps one leader per term",
 }
+SOME_STATE = "some node has its state at all times (if all lose theirs, a new cluster starts)"
 ASSUMPTIONS = {
     Guarantee.EXCLUSIVE: (
         "every node runs with `exclusive`, and its clock stays within `clock-drift`",
         "a leader stops within `cleanup` of its lease's end (a paused process may not)",
     ),
     Guarantee.REJOIN: (
-        "a node without its state file reaches a peer that remembers it within a second",
+        SOME_STATE,
         "the peers that a restored node reaches remember a write that its backup lacks",
         "at most one process runs under each name at a time",
     ),

@@ -1,0 +1,37 @@
+"""Restore what reports said about the start of a cluster before 0.10.0, when a quorum could found it by default."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from oneleader.report.earlier.wordings import map_statements
+from oneleader.report.model import Coverage, NodeSettings, Report, SettingRow, Statement, get_kind, state
+
+SOME_STATE = "assumption.some_state"
+ASSUMPTIONS = {"quorum": "first_start", "all": "founding", "command": "founding_by_command"}
+
+
+def restore_first_start(report: Report, *, has_command: bool) -> Report:
+    """Return the report with the statements that its value of `bootstrap` selected. `command` once counted as `all`."""
+    section = report.deployment
+    bootstrap = (section and section.settings.bootstrap) or "quorum"
+    assumption = state(f"assumption.{ASSUMPTIONS['all' if bootstrap == 'command' and not has_command else bootstrap]}")
+
+    def restore(statement: Statement) -> Statement:
+        return assumption if statement.kind == SOME_STATE else statement
+
+    facts = tuple(fact for fact in report.assumptions if get_kind(fact.text) != "assumption.clock_tokens")
+    if section is not None:
+        section = replace(section, rows=tuple(_restore_row(row, section.settings) for row in section.rows))
+    return replace(report, assumptions=map_statements(facts, restore), deployment=section)
+
+
+def _restore_row(row: SettingRow, settings: NodeSettings) -> SettingRow:
+    reason = get_kind(row.reason)
+    if row.name == state("setting.key", key="bootstrap"):
+        row = replace(row, value=settings.bootstrap or "quorum")
+    if reason in ("covered.bootstrap_all", "covered.bootstrap_command"):
+        return replace(row, reason=state(f"covered.bootstrap_{settings.bootstrap}"))
+    if reason == "covered.clock_tokens":
+        return replace(row, coverage=Coverage.PARTIAL, reason=state("covered.tokens_above"))
+    return row
