@@ -102,10 +102,10 @@ def read_node_settings(path: Path) -> NodeSettings:
         clock_drift=None if config.clock_drift is None else str(config.clock_drift),
         exclusive=config.exclusive,
         uses_lock_service=config.coordination is not None,
-        actions=config.actions or (),
-        bootstrap=config.bootstrap or "quorum",
+        actions=config.actions,
+        bootstrap=config.bootstrap,
         wanted_members=config.wanted_members,
-        tokens_above=config.tokens_above or 0,
+        tokens_above=config.tokens_above,
         grants_locks=config.locks is not None,
         is_unauthenticated=config.insecure and config.tls is None,
     )

@@ -7,6 +7,7 @@ from dataclasses import replace
 from functools import cache
 
 from oneleader.codegen.python.package import generate_package
+from oneleader.codegen.python.template_values import RuntimeSupport
 from oneleader.modelcheck.base.outcome import Outcome, Status
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.search.schedule.checks import Options
@@ -44,11 +45,12 @@ def make_settings(nodes: int = 3, **settings: object) -> NodeSettings:
         "given": {},
         "uses_lock_service": False,
     }
-    return NodeSettings(**dict.fromkeys(("cleanup", "clock_drift", "exclusive")) | defaults | settings)
+    absent = ("cleanup", "clock_drift", "exclusive", "bootstrap", "tokens_above")
+    return NodeSettings(**dict.fromkeys(absent) | defaults | settings)
 
 
-def configure(protocol: Protocol, **settings: object) -> Deployment:
-    files = {module.name: module.text for module in generate_package(protocol, "oneleader.runtime")}
+def configure(protocol: Protocol, support: RuntimeSupport = RuntimeSupport(""), **settings: object) -> Deployment:
+    files = {module.name: module.text for module in generate_package(protocol, support=support)}
     return resolve_deployment(make_settings(**settings), protocol, files)
 
 

@@ -12,16 +12,19 @@ from oneleader import api
 from oneleader.cli.nodes.simulate import build_world
 from oneleader.cli.options.nodes import SimulateOptions
 from oneleader.cli.reporting.sections import try_generate_node
+from oneleader.codegen.python.package import generate_package
+from oneleader.codegen.python.template_values import RuntimeSupport
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.liveness.results import OutageTimes, TimelyResult
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.report.applicability import find_status
 from oneleader.report.deployment import build_deployment_section
+from oneleader.report.earlier.first_start import restore_first_start
 from oneleader.report.evidence import Evidence
 from oneleader.report.guarantees import claim_exclusivity, list_lease_terms, list_runtime_assumptions
 from oneleader.report.model import ClaimStatus, Coverage, NodeSettings
-from oneleader.report.node_settings import IRRELEVANT_KEYS, RELEVANT_KEYS, read_node_settings
+from oneleader.report.node_settings import IRRELEVANT_KEYS, RELEVANT_KEYS, read_node_settings, resolve_deployment
 from oneleader.report.optional_sections import build_simulation_section
 from oneleader.report.subject import Cluster
 from oneleader.report.wording import load_wording
@@ -38,6 +41,7 @@ from tests.report.made import (
     load_built_in,
     make_exploration,
     make_proved_properties,
+    make_settings,
     verdict,
 )
 
@@ -57,6 +61,7 @@ cleanup = "1 s"
 members = { node1 = "SECRET:4" }
 tls = { certificate = "SECRET", key = "SECRET", authority = "SECRET" }
 """
+REJOINS = RuntimeSupport("", ("term", "voted_for"), shifts_terms=True)
 ALL_PROPERTIES = (LEADS, *(claim.name for claim in RAFT.properties))
 PROVED_RAFT = Evidence(
     RAFT, proved=(make_proved_properties(RAFT, (None,), names=ALL_PROPERTIES),), guarantees=(Guarantee.EXCLUSIVE,)
@@ -186,11 +191,44 @@ def test_setting_beyond_the_claims_is_only_partly_covered(setting: str) -> None:
 
 
 @pytest.mark.parametrize(
+    ("shifts_terms", "tokens_above", "coverage"),
+    [(True, None, Coverage.FULL), (True, 7, Coverage.PARTIAL), (False, "clock", Coverage.PARTIAL), (False, None, None)],
+)
+def test_clock_is_covered_only_if_the_spec_just_compares_terms(shifts_terms, tokens_above, coverage) -> None:
+    settings = {"support": replace(REJOINS, shifts_terms=shifts_terms), "tokens_above": tokens_above}
+    assert list_coverage(PROVED_RAFT, **settings).get("tokens-above") is coverage
+    facts = list_runtime_assumptions(replace(PROVED_RAFT, deployment=configure(RAFT, **settings)))
+    assert ("assumption.clock_tokens" in {fact.text.kind for fact in facts}) == (coverage is Coverage.FULL)
+
+
+def test_absent_keys_get_the_defaults_of_a_node(tmp_path: Path) -> None:
+    (tmp_path / "node.toml").write_text('cluster = "c"\nstate = "s"\nmembers = { node1 = "a:1", node2 = "b:1" }')
+    deployment = configure(RAFT, REJOINS, **msgspec.structs.asdict(read_node_settings(tmp_path / "node.toml")))
+    assert (deployment.bootstrap, deployment.tokens_above) == ("all", "clock")
+
+
+@pytest.mark.parametrize(
     ("bootstrap", "assumption"), [("quorum", "first_start"), ("all", "founding"), ("command", "founding_by_command")]
 )
-def test_bootstrap_decides_the_assumption_about_lost_disks(bootstrap: str, assumption: str) -> None:
-    evidence = Evidence(RAFT, guarantees=(Guarantee.REJOIN,), deployment=configure(RAFT, bootstrap=bootstrap))
-    assert next(list_runtime_assumptions(evidence)).text.kind == f"assumption.{assumption}"
+def test_earlier_report_keeps_the_statements_of_its_bootstrap(bootstrap: str, assumption: str) -> None:
+    deployment = configure(RAFT, REJOINS, bootstrap=bootstrap, tokens_above="clock")
+    evidence = replace(PROVED_RAFT, guarantees=(Guarantee.REJOIN,), deployment=deployment)
+    section = build_deployment_section(evidence, holds=True)
+    facts, section = restore_first_start(tuple(list_runtime_assumptions(evidence)), section, has_command=True)
+    assert [fact.text.kind for fact in facts] == [
+        f"assumption.{kind}" for kind in (assumption, "backup", "one_process")
+    ]
+    assert [(row.value, row.coverage, row.reason.kind) for row in section.rows[-2:]] == [
+        (bootstrap, Coverage.FULL, f"covered.bootstrap_{bootstrap}"),
+        ("clock", Coverage.PARTIAL, "covered.tokens_above"),
+    ]
+
+
+def test_earlier_report_may_have_settings_that_a_node_now_refuses() -> None:
+    files = {module.name: module.text for module in generate_package(RAFT)}
+    with pytest.raises(ConfigError, match="exclusive"):
+        resolve_deployment(make_settings(), RAFT, files)
+    assert resolve_deployment(make_settings(), RAFT, files, is_strict=False).settings.exclusive is None
 
 
 def test_section_has_the_warnings_of_a_node() -> None:

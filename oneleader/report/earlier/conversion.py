@@ -38,7 +38,9 @@ def convert_content(report: Report, evidence: Evidence, report_format: int, word
         deployment = build_deployment_section(evidence, holds=report.standing.holds)
         report = replace(report, losses=(), deployment=deployment)
     if SOME_STATE not in wording.phrases:
-        report = restore_first_start(report, has_command=report_format >= FIRST_FORMAT_WITH_EDIT)
+        has_command = report_format >= FIRST_FORMAT_WITH_EDIT
+        assumptions, deployment = restore_first_start(report.assumptions, report.deployment, has_command=has_command)
+        report = replace(report, assumptions=assumptions, deployment=deployment)
     if report_format < FIRST_FORMAT_WITH_SUBJECT:
         report = convert_to_format_4(report, evidence)
     if report_format < FIRST_FORMAT_WITH_DESIGN:

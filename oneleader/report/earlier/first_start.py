@@ -5,25 +5,35 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from oneleader.report.earlier.wordings import map_statements
-from oneleader.report.model import Coverage, NodeSettings, Report, SettingRow, Statement, get_kind, state
+from oneleader.report.model import (
+    Coverage,
+    DeploymentSection,
+    Fact,
+    NodeSettings,
+    SettingRow,
+    Statement,
+    get_kind,
+    state,
+)
 
 SOME_STATE = "assumption.some_state"
 ASSUMPTIONS = {"quorum": "first_start", "all": "founding", "command": "founding_by_command"}
 
 
-def restore_first_start(report: Report, *, has_command: bool) -> Report:
-    """Return the report with the statements that its value of `bootstrap` selected. `command` once counted as `all`."""
-    section = report.deployment
+def restore_first_start(
+    assumptions: tuple[Fact, ...], section: DeploymentSection | None, *, has_command: bool
+) -> tuple[tuple[Fact, ...], DeploymentSection | None]:
+    """Return both with the statements that the value of `bootstrap` selected. `command` once counted as `all`."""
     bootstrap = (section and section.settings.bootstrap) or "quorum"
     assumption = state(f"assumption.{ASSUMPTIONS['all' if bootstrap == 'command' and not has_command else bootstrap]}")
 
     def restore(statement: Statement) -> Statement:
         return assumption if statement.kind == SOME_STATE else statement
 
-    facts = tuple(fact for fact in report.assumptions if get_kind(fact.text) != "assumption.clock_tokens")
+    facts = tuple(fact for fact in assumptions if get_kind(fact.text) != "assumption.clock_tokens")
     if section is not None:
         section = replace(section, rows=tuple(_restore_row(row, section.settings) for row in section.rows))
-    return replace(report, assumptions=map_statements(facts, restore), deployment=section)
+    return map_statements(facts, restore), section
 
 
 def _restore_row(row: SettingRow, settings: NodeSettings) -> SettingRow:

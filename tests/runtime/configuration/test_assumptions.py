@@ -8,6 +8,7 @@ from oneleader.cli.nodes.deployment import plan_deployment
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.module import map_python_names
 from oneleader.codegen.python.package import generate_package
+from oneleader.codegen.python.template_values import UNCHECKED
 from oneleader.codegen.python.wheel import Wheel
 from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.translation_validation.validate import find_differences
@@ -74,7 +75,7 @@ def test_nodes_with_different_weights_refuse_each_other(process):
 
 
 def test_example_configuration_satisfies_the_assumptions(process, tmp_path):
-    text = plan_deployment(tmp_path, SPEC, Wheel("p", "1.0"))[tmp_path / "node.example.toml"]
+    text = plan_deployment(tmp_path, SPEC, Wheel("p", "1.0"), UNCHECKED)[tmp_path / "node.example.toml"]
     assert load_settings(tomllib.loads(text.replace("#given.", "given.")), {"node": process}, "node1").given
 
 

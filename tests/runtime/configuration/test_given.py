@@ -11,6 +11,7 @@ from oneleader.codegen.deployment.files import render_deployment
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.module import map_python_names
 from oneleader.codegen.python.package import generate_package
+from oneleader.codegen.python.template_values import UNCHECKED
 from oneleader.codegen.python.wheel import Wheel
 from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.translation_validation.validate import find_differences
@@ -116,7 +117,8 @@ def test_validation_accepts_only_the_generated_code(file, old, new):
 
 def test_deployment_files_have_valid_example_values():
     spec = check(Source("p.elect", TEXT.replace("1..2", "1..3")))[0]
-    files = {file.name: file.text for file in render_deployment(spec, Wheel("p", "1.0"))}
+    files = {file.name: file.text for file in render_deployment(spec, Wheel("p", "1.0"), UNCHECKED)}
+    files = {name: text.replace("#exclusive = false", "exclusive = false") for name, text in files.items()}
     (config_map,) = (document for document in documents(files["kubernetes.yaml"]) if document["kind"] == "ConfigMap")
     with load_modules(spec, generate(spec)) as modules:
         kinds = {"node": modules["node"].PROCESS}

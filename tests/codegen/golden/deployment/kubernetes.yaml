@@ -1,11 +1,9 @@
 # raft-election on Kubernetes 1.28 or later. Each pod takes its node name from its StatefulSet index.
-# Before you run `kubectl apply -f kubernetes.yaml`, push the image, set its name below, and create the TLS secret:
-#     kubectl create secret generic raft-election-tls --from-file=authority.pem \
-#         --from-file=node1.pem --from-file=node1.key \
-#         --from-file=node2.pem --from-file=node2.key \
-#         --from-file=node3.pem --from-file=node3.key
-# With this secret, every pod can read every node's key, so one compromised pod can impersonate any node. To give each
-# pod its own key, use cert-manager's CSI driver instead of the secret and its volume.
+# Before you run `kubectl apply -f kubernetes.yaml`, push the image, set its name below, and store the TLS files:
+#     kubectl create configmap raft-election-certificates --from-file=authority.pem \
+#         --from-file=node1.pem --from-file=node2.pem --from-file=node3.pem
+#     kubectl create secret generic raft-election-keys \
+#         --from-file=node1.key --from-file=node2.key --from-file=node3.key
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -18,7 +16,6 @@ data:
     # `*` stands for all IPv4 and IPv6 addresses.
     listen = "*:7000"
     http = "*:8000"
-    bootstrap = "all"
 
     [members]
     node1 = "raft-election-1.raft-election:7000"
@@ -27,7 +24,7 @@ data:
 
     [tls]
     certificate = "/etc/raft-election-tls/{node}.pem"
-    key = "/etc/raft-election-tls/{node}.key"
+    key = "/etc/raft-election-key/node.key"
     authority = "/etc/raft-election-tls/authority.pem"
 ---
 # A headless Service gives each pod a DNS name. Pods must be able to find each other before they are ready.
@@ -43,6 +40,31 @@ spec:
   ports:
     - {name: nodes, port: 7000, targetPort: nodes}
     - {name: http, port: 8000, targetPort: http}
+---
+# The HTTP endpoints have no authentication, and /status shows a node's data. This policy has an effect only if the
+# cluster's network plugin enforces it. It does not affect the probes.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: raft-election
+  labels: {app.kubernetes.io/name: raft-election}
+spec:
+  podSelector:
+    matchLabels: {app.kubernetes.io/name: raft-election}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 7000}]
+      from:
+        - podSelector:
+            matchLabels: {app.kubernetes.io/name: raft-election}
+    - ports: [{port: 8000}]
+      from:
+        # Give this label to the pods of this namespace that look for the leader or collect metrics.
+        - podSelector:
+            matchLabels: {raft-election-client: "true"}
+        # For Prometheus in another namespace:
+        #- namespaceSelector:
+        #    matchLabels: {kubernetes.io/metadata.name: monitoring}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -81,12 +103,15 @@ spec:
       automountServiceAccountToken: false
       # Keep this at least 5 s above the setting `handover` (5 s by default), or a leader is killed while it hands over.
       terminationGracePeriodSeconds: 10
-      affinity:
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: {app.kubernetes.io/name: raft-election, app.kubernetes.io/component: node}
+      # Pods share a machine only if there are too few machines, because a new cluster needs all pods to start. Losing
+      # that machine can then remove the quorum. To leave such a pod pending instead, add `minDomains: 3`.
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: raft-election, app.kubernetes.io/component: node}
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -129,12 +154,16 @@ spec:
           volumeMounts:
             - {name: state, mountPath: /var/lib/raft-election}
             - {name: config, mountPath: /etc/raft-election, readOnly: true}
-            - {name: tls, mountPath: /etc/raft-election-tls, readOnly: true}
+            - {name: certificates, mountPath: /etc/raft-election-tls, readOnly: true}
+            # A pod sees only its own key. It gets a renewed certificate while it runs, but a new key only when it restarts.
+            - {name: keys, mountPath: /etc/raft-election-key/node.key, subPathExpr: "node$(POD_INDEX).key", readOnly: true}
       volumes:
         - name: config
           configMap: {name: raft-election}
-        - name: tls
-          secret: {secretName: raft-election-tls, defaultMode: 0440}
+        - name: certificates
+          configMap: {name: raft-election-certificates}
+        - name: keys
+          secret: {secretName: raft-election-keys, defaultMode: 0440}
   volumeClaimTemplates:
     - metadata:
         name: state
