@@ -92,7 +92,8 @@ def report_of(
     table = tabulate_evidence(evidence)
     # A design is described even if some cells are open, because its results are still true.
     holds = table.answer is Answer.HOLDS or (table.answer is Answer.UNKNOWN and has_safety_claim(evidence))
-    losses = dict(list_losses(protocol, author.baseline, run.jobs)) if holds and node is not None else {}
+    lost = list_losses(protocol, author.baseline, run.jobs, knows_register=scope.is_strict())
+    losses = dict(lost) if holds and node is not None else {}
     deployment = build_deployment_section(evidence, holds=holds, lost_rejoining=losses.get(Guarantee.REJOIN))
     table = require_coverage(table, deployment)
     idle, properties = evidence.subject.idle_actions, list_property_results(evidence, table)

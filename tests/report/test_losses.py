@@ -38,3 +38,9 @@ def test_spec_without_confirmations_loses_exclusivity_only_relative_to_its_basel
     protocol = api.parse(re.sub(r",\s+confirmed by .*", "", PRODUCTION.text))
     assert not list(list_losses(protocol, None))
     assert list(dict(list_losses(protocol, PRODUCTION))) == [Guarantee.EXCLUSIVE]
+
+
+def test_register_that_restores_itself_has_lost_nothing_except_in_earlier_reports() -> None:
+    register = api.load("production_register")
+    assert not list(list_losses(register, PRODUCTION))
+    assert list(dict(list_losses(register, None, knows_register=False))) == [Guarantee.REJOIN]

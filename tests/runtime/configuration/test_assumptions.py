@@ -76,7 +76,8 @@ def test_nodes_with_different_weights_refuse_each_other(process):
 
 def test_example_configuration_satisfies_the_assumptions(process, tmp_path):
     text = plan_deployment(tmp_path, SPEC, Wheel("p", "1.0"), UNCHECKED)[tmp_path / "node.example.toml"]
-    assert load_settings(tomllib.loads(text.replace("#given.", "given.")), {"node": process}, "node1").given
+    text = text.replace("#given.", "given.").replace("#exclusive = false", "exclusive = false")
+    assert load_settings(tomllib.loads(text), {"node": process}, "node1").given
 
 
 @pytest.mark.parametrize(
