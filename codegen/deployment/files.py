@@ -8,16 +8,10 @@ import textwrap
 from collections.abc import Mapping, Sequence
 from itertools import chain, count
 
-from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.module import Module
 from oneleader.codegen.python.names import attribute_name
-from oneleader.codegen.python.package import generate_package
-from oneleader.codegen.python.template_values import RuntimeSupport
 from oneleader.codegen.python.wheel import Wheel
 from oneleader.codegen.templates import create_environment
-from oneleader.runtime.configuration.exclusion import explain_overlap
-from oneleader.runtime.configuration.first_start import choose_first_start
-from oneleader.runtime.configuration.schema import Config
 from oneleader.spec.analysis.constants import list_size_assumptions
 from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.immutable import immutable
@@ -69,6 +63,16 @@ class Timer:
 
 
 @immutable
+class NodeRules:
+    """What the runtime will require of the nodes of a spec."""
+
+    bootstrap: str | None
+    """The default of the setting `bootstrap`, or None if the nodes have no state whose loss they must notice."""
+    overlap: str
+    """Why the nodes cannot guarantee one leader at a time, or an empty string if they can."""
+
+
+@immutable
 class Deployment:
     """The variables of the deployment templates."""
 
@@ -86,15 +90,13 @@ class Deployment:
     actions: str
     """The list of the spec's actions as text, or an empty string if it has none."""
     bootstrap: str | None
-    """The default of that setting, or None if the nodes have no state whose loss they must notice."""
     overlap: str
-    """Why the nodes cannot guarantee one leader at a time, or an empty string if they can."""
     port: int = PORT
     http_port: int = HTTP_PORT
 
 
 def render_deployment(
-    protocol: Protocol, wheel: Wheel, support: RuntimeSupport, examples: Examples | None = None
+    protocol: Protocol, wheel: Wheel, rules: NodeRules, examples: Examples | None = None
 ) -> tuple[Module, ...]:
     """Render all deployment files. `examples` replaces the default values of the `given` constants."""
     app = to_host_name(wheel.name)
@@ -117,16 +119,8 @@ def render_deployment(
     events = (handler.event for handler in protocol.handlers)
     spontaneous = list(dict.fromkeys(event.name for event in events if isinstance(event, OnAction)))
     actions = json.dumps(spontaneous) if spontaneous else ""
-    # The node's own rules decide what it needs, so that the files cannot disagree with it.
-    files = {module.name: module.text for module in generate_package(protocol, support=support)}
-    with load_modules(protocol, files) as modules:
-        kinds = {kind: module.PROCESS for kind, module in modules.items()}
-        bootstrap = choose_first_start(Config(app, me, "state", founders=tuple(names)), kinds).bootstrap
-        overlap = explain_overlap(kinds, {group.kind: group.count for group in groups})
     context = vars(
-        Deployment(
-            app, wheel.name, wheel.package, groups, me, tuple(timers), founders, given, actions, bootstrap, overlap
-        )
+        Deployment(app, wheel.name, wheel.package, groups, me, tuple(timers), founders, given, actions, **vars(rules))
     )
     return tuple(
         Module(name.format(app=app), TEMPLATES.get_template(template).render(context))

@@ -12,8 +12,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from oneleader.codegen.deployment.files import list_groups, render_deployment
-from oneleader.codegen.python.template_values import UNCHECKED
+from oneleader.codegen.deployment.files import NodeRules, list_groups, render_deployment
 from oneleader.codegen.python.wheel import Wheel
 from oneleader.generated.raft.node import PROCESS
 from oneleader.runtime.config import Config, read_config, settings_of
@@ -33,7 +32,7 @@ INSTRUCTION = re.compile(
 
 @pytest.mark.parametrize("name", sorted(RAFT))
 def test_deployment_files_match_golden(name: str) -> None:
-    assert_golden(GOLDEN / name, RAFT[name])
+    assert_golden(GOLDEN / name, files("raft")[name])
 
 
 @pytest.mark.parametrize("name", ["raft", "prevote", "ring", "lock_service"])
@@ -67,7 +66,7 @@ check one: 3 a_b, 3 a__b
 
 def test_member_hostnames_are_unique() -> None:
     protocol, _ = check(Source("alike.elect", ALIKE))
-    made = {one.name: one.text for one in render_deployment(protocol, Wheel("alike", "1.0"), UNCHECKED)}
+    made = {one.name: one.text for one in render_deployment(protocol, Wheel("alike", "1.0"), NodeRules(None, ""))}
     members = tomllib.loads(made["compose.node.toml"])["members"]
     assert len(set(members.values())) == len(members) == 6
     assert {address.split(":")[0] for address in members.values()} == set(

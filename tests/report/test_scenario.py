@@ -54,5 +54,7 @@ def test_chart_has_the_constants_of_the_cluster() -> None:
 
 def test_chart_takes_only_the_configured_actions() -> None:
     protocol = api.parse(SPEC)
-    assert build_scenario_section(Subject(protocol, configure(protocol, actions=Subject(protocol).actions))).rows
-    assert not build_scenario_section(Subject(protocol, configure(protocol))).rows
+    assert build_scenario_section(
+        Subject(protocol, configure(protocol, exclusive=False, actions=Subject(protocol).actions))
+    ).rows
+    assert not build_scenario_section(Subject(protocol, configure(protocol, exclusive=False))).rows

@@ -69,7 +69,7 @@ def test_quorums_with_constants_are_computed_for_the_values_in_the_table() -> No
     protocol = api.parse(WEIGHTED)
     examples = tabulate(Evidence(protocol))
     assert (examples["example_constants"][1], examples["smallest"][1]) == ("heavy=false,true,false,true", "2")
-    deployment = configure(protocol, given={"heavy": {"node1": False, "node2": True, "node3": False}})
+    deployment = configure(protocol, exclusive=False, given={"heavy": {"node1": False, "node2": True, "node3": False}})
     rows = tabulate(Evidence(protocol, deployment=deployment))
     assert (rows["smallest"], rows["spare"]) == (["1", "unknown", "unknown"], ["0", "unknown", "unknown"])
 

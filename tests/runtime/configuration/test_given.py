@@ -7,6 +7,7 @@ import tomllib
 import pytest
 
 from oneleader.api.generating import generate_and_validate
+from oneleader.cli.nodes.deployment import find_node_rules
 from oneleader.codegen.deployment.files import render_deployment
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.module import map_python_names
@@ -117,7 +118,9 @@ def test_validation_accepts_only_the_generated_code(file, old, new):
 
 def test_deployment_files_have_valid_example_values():
     spec = check(Source("p.elect", TEXT.replace("1..2", "1..3")))[0]
-    files = {file.name: file.text for file in render_deployment(spec, Wheel("p", "1.0"), UNCHECKED)}
+    files = {
+        file.name: file.text for file in render_deployment(spec, Wheel("p", "1.0"), find_node_rules(spec, UNCHECKED))
+    }
     files = {name: text.replace("#exclusive = false", "exclusive = false") for name, text in files.items()}
     (config_map,) = (document for document in documents(files["kubernetes.yaml"]) if document["kind"] == "ConfigMap")
     with load_modules(spec, generate(spec)) as modules:
