@@ -34,10 +34,11 @@ state = "/SECRET/{node}.db"
 members = { web-0 = "SECRET:1", web-1 = "SECRET:2", web-2 = "SECRET:3" }
 tls = { certificate = "SECRET", key = "SECRET", authority = "SECRET" }
 """
+ONE_VOTE_CONFIG = f'{CONFIG}actions = ["stand"]\nexclusive = false\n'
 INPUTS = {
     "one_vote.elect": SPEC,
     "old.elect": f'{SPEC}safety calm "{HOSTILE}": leads or not leads\n',
-    "node.toml": f'{CONFIG}actions = ["stand"]\n',
+    "node.toml": ONE_VOTE_CONFIG,
     "why.txt": f"One vote is\nenough.\n\n- {HOSTILE}\n- It is simple.\n",
 }
 OPTIONS = ("--baseline", "old.elect", "--config", "node.toml", "--notes", "why.txt")
@@ -145,7 +146,7 @@ def test_printed_page_has_the_whole_diff_and_the_build(received: ReceivedReport)
 
 def test_constants_that_contradict_the_configuration_are_refused(tmp_path: Path) -> None:
     (tmp_path / "p.elect").write_text(SPEC.replace("    votes:", "    given rank: int 1..3\n    votes:", 1))
-    (tmp_path / "node.toml").write_text(f"{CONFIG}given.rank = {{ web-0 = 1, web-1 = 2, web-2 = 3 }}\n")
+    (tmp_path / "node.toml").write_text(f"{ONE_VOTE_CONFIG}given.rank = {{ web-0 = 1, web-1 = 2, web-2 = 3 }}\n")
     result = run_cli("report", "p.elect", "--config", "node.toml", "--given", "rank=3,2,1", cwd=tmp_path)
     assert result.returncode == 2
     assert "rank=1,2,3" in result.stderr
@@ -182,7 +183,7 @@ def test_evident_fault_is_reported_alone_and_before_any_proof(
     "options", [("--config", "bad.toml"), ("--config", "node.toml", "--notes", "node.toml")], ids=["timer", "notes"]
 )
 def test_invalid_input_writes_no_report(directory: Path, options: tuple[str, ...]) -> None:
-    (directory / "bad.toml").write_text(f'{CONFIG}timers = {{ election = "1 s" }}\n')
+    (directory / "bad.toml").write_text(f'{ONE_VOTE_CONFIG}timers = {{ election = "1 s" }}\n')
     result = run_cli("report", "one_vote.elect", *options, "--out", "bad.html", cwd=directory)
     assert (result.returncode, (directory / "bad.html").exists()) == (2, False)
     assert options[-1] in result.stderr

@@ -167,7 +167,7 @@ def test_report_without_an_overview_is_rejected():
 def test_report_is_unknown_if_its_configuration_is_not_covered(nodes, status):
     members = ", ".join(f'n{number} = "127.0.0.1:{7000 + number}"' for number in range(nodes))
     Path("node.toml").write_text(
-        f'cluster = "c"\nstate = "{{node}}.db"\nactions = ["add"]\nmembers = {{ {members} }}\n'
+        f'cluster = "c"\nstate = "{{node}}.db"\nactions = ["add"]\nexclusive = false\nmembers = {{ {members} }}\n'
     )
     text = f"{COUNTER}safety natural: count >= 0\ncheck small: 2 nodes, count <= 1\n"
     result, _ = write_report(text, "--config", "node.toml", *QUICK)
