@@ -23,6 +23,8 @@ from tests.support.self_checks import CHECKED_IN_FULL, shorten_self_checks
 
 # The commands print annotations in GitHub Actions, where these tests run too.
 os.environ.pop("GITHUB_ACTIONS", None)
+# The default time limit of the commands would make their results depend on the machine's speed.
+os.environ["CI"] = "1"
 # No test may depend on what another one has checked or proved before.
 os.environ["ONELEADER_REUSE"] = "0"
 os.environ["OPENBLAS_NUM_THREADS"] = "1"

@@ -6,10 +6,15 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from oneleader.modelcheck.render.columns import describe_sizes_without_given, merge_sizes
 from oneleader.modelcheck.render.conditions import describe_conditions
+from oneleader.modelcheck.render.layout import join_words
 from oneleader.modelcheck.render.report import describe_bounds
+from oneleader.modelcheck.search.answers import report_unstarted
 from oneleader.modelcheck.search.schedule.record import Record
-from oneleader.modelcheck.search.verdict import Answer, Exploration
+from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
+from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.modelcheck.semantics.model import Model
+
+GRADES = (Answer.HOLDS.value, "only safety holds", "only tested", "not decided")
 
 
 def describe_walks(walked: Sequence[Model], searches: Sequence[Exploration]) -> list[str]:
@@ -43,6 +48,31 @@ def describe_interim(record: Record, walked: Sequence[Model]) -> Iterator[str]:
     yield from (f"  Unknown:  {scope}" for scope in _merge_scopes(unknown))
     yield from (f"  Tested:   {line}" for line in describe_walks(walked, passed))
     yield from (f"  Running:  {line}" for line in running or ["proof-only invariants" if missing else "coverage"])
+
+
+def describe_known_sizes(verdicts: Sequence[Verdict], walked: Sequence[Model]) -> str:
+    """Say what is known about each size of an unfinished check, or nothing if all of them are open and untested.
+
+    A size has the weakest result of its models.
+    """
+    grades: dict[str, int] = {}
+    tested = {model.sizes for model in walked}
+    searches = [search for verdict in verdicts for search in verdict.explorations]
+    unstarted = [report_unstarted(model) for verdict in verdicts for model in verdict.skipped_models]
+    for search in sorted((*searches, *unstarted), key=lambda search: search.model.sizes):
+        if not search.model.for_proofs:
+            evidence = [search.answer is Answer.HOLDS, search.is_safe, search.model.sizes in tested, True]
+            grades[_name_cluster(search)] = max(grades.get(_name_cluster(search), 0), evidence.index(True))
+    conditions = describe_conditions([search for search in searches if grades.get(_name_cluster(search)) == 0])
+    parts = []
+    for grade, text in enumerate(GRADES):
+        if sizes := merge_sizes(cluster for cluster, own in grades.items() if own == grade):
+            parts.append(f"{text} for {join_words(sizes)}" + (f" ({conditions})" if conditions and not grade else ""))
+    return "; ".join(parts) if any(grade < len(GRADES) - 1 for grade in grades.values()) else ""
+
+
+def _name_cluster(search: Exploration) -> str:
+    return describe_cluster(search.model.protocol, search.model.sizes)
 
 
 def _name_scope(model: Model) -> tuple[str, str]:

@@ -1,7 +1,7 @@
 """Reuse a result of an earlier run with the same code, tools, model and options.
 
-A search that is violated or unknown is not stored. A result survives a change to the comments or the layout of a spec,
-unless it contains a location.
+Only what holds is stored. A result survives a change to the comments or the layout of a spec, unless it contains a
+location.
 """
 
 from __future__ import annotations
@@ -75,6 +75,7 @@ class EarlierRun:
         self._tested_key = self._key.extend(options.recovery_budget)
         self._proved_key = self._tested_key.extend("proved")
         self._safety_key = self._key.extend("only safety")
+        self._unfinished_key = self._tested_key.extend("unfinished")
         self._shared = (model, model.protocol, *model.protocol.properties)
         self._is_loaded = False
 
@@ -92,6 +93,19 @@ class EarlierRun:
         """Return the search of a command that has not asked about the liveness properties."""
         exploration: Exploration | None = _load(RESULTS, self._safety_key, self._shared)
         return exploration
+
+    def load_unfinished(self, *, accepts_proof: bool) -> Exploration | None:
+        """Return a safety search with some of its liveness results, from a command whose time ran out."""
+        exploration: Exploration | None = _load(RESULTS, self._unfinished_key, self._shared)
+        return exploration if exploration is not None and (accepts_proof or not exploration.is_proved) else None
+
+    def save_unfinished(self, exploration: Exploration) -> None:
+        """Store a search whose safety holds, with those of its liveness results that more time would not change."""
+        passed = (item for item in exploration.liveness if item.holds or item.is_tested)
+        kept = tuple(item for item in passed if not item.reached_limit)
+        if len(kept) < len(liveness_properties(exploration.model)):
+            deferred = replace(exploration, liveness=kept, is_deferred=True)
+            _save(RESULTS, self._unfinished_key, deferred, self._shared)
 
     def save(self, exploration: Exploration) -> None:
         is_final = exploration.answer is Answer.HOLDS and not any(

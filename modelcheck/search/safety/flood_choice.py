@@ -24,13 +24,18 @@ class FloodChoice(NamedTuple):
     states: int
 
 
-def choose_types(trial: Trial, names: Sequence[str], likely: Sequence[str]) -> FloodChoice:
-    """Flood the `likely` types that cause no violation, and then change one type at a time while that helps."""
+def guess_types(trial: Trial, likely: Sequence[str]) -> tuple[frozenset[str], Outcome]:
+    """Return the `likely` types that cause no violation, and the outcome of their trial."""
     types = frozenset[str]()
     for name in likely:
         if not trial(types | {name}, budgets.FLOOD_SCREENING_STATES).hits:
             types |= {name}
-    types, outcome = drop_harmful_types(trial, types, budgets.FLOOD_TRIAL_STATES)
+    return drop_harmful_types(trial, types, budgets.FLOOD_TRIAL_STATES)
+
+
+def choose_types(trial: Trial, names: Sequence[str], likely: Sequence[str]) -> FloodChoice:
+    """Start with `guess_types`, and then change one type at a time while that helps."""
+    types, outcome = guess_types(trial, likely)
     if outcome.hits:
         return FloodChoice(frozenset(), 0)
     best = FloodChoice(types, min(outcome.states, budgets.FLOOD_TRIAL_STATES))

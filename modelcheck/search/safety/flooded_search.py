@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property, lru_cache, partial
 
 from oneleader.modelcheck.analysis.compared_constants import find_thresholds
@@ -26,7 +26,7 @@ from oneleader.modelcheck.native.errors import NATIVE_ERRORS
 from oneleader.modelcheck.native.generation.emit import ModelSource
 from oneleader.modelcheck.native.partial_order.flooded import emit_floodable, flood
 from oneleader.modelcheck.search.reuse import recall, remember
-from oneleader.modelcheck.search.safety.flood_choice import Trial, choose_types, drop_harmful_types, screen_types
+from oneleader.modelcheck.search.safety.flood_choice import choose_types, drop_harmful_types, guess_types, screen_types
 from oneleader.modelcheck.semantics.initial_states import enumerate_given_values
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.reference import take_initial_step
@@ -47,17 +47,28 @@ def allows_flooding(limits: Limits) -> bool:
     return not 0 < limits.memory_bytes < THREAD_BYTES and not 0 < limits.seconds < MIN_SECONDS
 
 
+@dataclass
+class FloodMemory:
+    """What the flooded searches of one command share.
+
+    Attributes:
+        corrections: The types that `screen` has left.
+        trials: The searches of each pilot, so that a choice which has run out of time continues where it stopped.
+    """
+
+    corrections: dict[str, frozenset[str]] = field(default_factory=dict)
+    trials: dict[tuple[str, frozenset[str], int], Outcome] = field(default_factory=dict)
+
+
 class FloodedSearch:
     """The flooded searches of one model. `seconds` is their duration, without the choice of types.
 
-    Unless it `is_repeatable`, it starts with the types of an earlier version of the spec. The models of a command
-    share the `corrections` that `screen` makes.
+    Unless it `is_repeatable`, it starts with the types of an earlier version of the spec.
     """
 
-    def __init__(
-        self, model: Model, limits: Limits, corrections: dict[str, frozenset[str]], *, is_repeatable: bool
-    ) -> None:
-        self._model, self._corrections = model, corrections
+    def __init__(self, model: Model, limits: Limits, memory: FloodMemory, *, is_repeatable: bool) -> None:
+        self._model, self._corrections, self._trials = model, memory.corrections, memory.trials
+        self._is_repeatable = is_repeatable
         threads = min(limits.threads, limits.memory_bytes // THREAD_BYTES or limits.threads)
         self._limits = replace(limits, threads=threads)
         self._uses_earlier_types = not is_repeatable and may_reuse(limits.run)
@@ -70,13 +81,14 @@ class FloodedSearch:
         run = self._limits.run
         # An invented message may cause an overflow. The exact search reports any error that is real.
         with suppress(*NATIVE_ERRORS):
-            if not (types := self._choose_for_size()):
-                return None
-            source = emit_floodable(self._model, run)
-            budget = self._limits.max_states or budgets.FLOODED_STATES
-            types, outcome = drop_harmful_types(partial(self._search, source, watch), types, budget)
-            if outcome.status is Status.EXHAUSTED and not outcome.hits and types:
-                request_flooding_check(self._model, compile_tiered(flood(source, types), run), run)
+            if (found := self._decide_by_trial()) is None:
+                if not (types := self._choose_for_size()):
+                    return None
+                budget = self._limits.max_states or budgets.FLOODED_STATES
+                found = drop_harmful_types(partial(self._search, watch), types, budget)
+            types, outcome = found
+            if _is_safe(types, outcome):
+                request_flooding_check(self._model, compile_tiered(flood(self._source, types), run), run)
                 return replace(outcome, covered=frozenset(), flooded=tuple(sorted(types)))
             self.is_too_large = outcome.status is Status.DEPTH and bool(self._limits.max_states)
         return None
@@ -104,6 +116,18 @@ class FloodedSearch:
                 if self._uses_earlier_types and harmless:  # If none is left, the violation is probably real.
                     RESULTS.save(self._name_correction(), json.dumps(sorted(harmless)))
 
+    def _decide_by_trial(self) -> tuple[frozenset[str], Outcome] | None:
+        """Return the first trial that finishes, if the model is its own pilot. Better types only help larger ones."""
+        if self._is_repeatable or self._model.given or self._pilot != keep_only_safety(self._model):
+            return None
+        if not (found := self._try_earlier_types()):
+            self._report_choice()
+            found = guess_types(self._try, self._list_likely_types())
+        if not _is_safe(*found):
+            return None
+        self.seconds += found[1].seconds
+        return found
+
     def _choose_for_size(self) -> frozenset[str]:
         key = self._name_correction()
         if key not in self._corrections and self._uses_earlier_types and (text := RESULTS.load(key)) is not None:
@@ -115,39 +139,76 @@ class FloodedSearch:
         names = [claim.name for claim in keep_only_safety(model).protocol.properties]
         return f"harmless types of {model.protocol.name} among {sorted(self._types)} for {names} with {model.sizes}"
 
-    def _search(self, source: ModelSource, watch: Watch | None, types: frozenset[str], max_states: int) -> Outcome:
+    def _search(self, watch: Watch | None, types: frozenset[str], max_states: int) -> Outcome:
         limits = replace(self._limits, seconds=self._limits.seconds and max(self._limits.seconds - self.seconds, 1e-3))
         about = "flooded network" if self._limits.run.reports_methods else "checking safety"
         labelled: Watch | None = watch and (lambda progress: watch(replace(progress, about=about)))
-        outcome = search_flooded(source, limits, types, max_states, labelled)
+        outcome = search_flooded(self._source, limits, types, max_states, labelled)
         self.seconds += outcome.seconds
         return outcome
 
     @cached_property
+    def _source(self) -> ModelSource:
+        return emit_floodable(self._model, self._limits.run)
+
+    @cached_property
+    def _pilot(self) -> Model:
+        return _build_pilot(keep_only_safety(self._model))
+
+    @cached_property
+    def _pilot_source(self) -> ModelSource:
+        is_own = self._pilot == keep_only_safety(self._model)
+        return self._source if is_own else emit_floodable(self._pilot, self._limits.run)
+
+    @cached_property
     def _types(self) -> frozenset[str]:
         """The types that work in the pilot."""
-        run, pilot = self._limits.run, _build_pilot(keep_only_safety(self._model))
-        inputs = "flooded types", pilot, self._uses_earlier_types
+        run = self._limits.run
+        inputs = "flooded types", self._pilot, self._uses_earlier_types
         chosen = _get_choice_cell(digest(inputs))
         if not chosen:
             if (types := recall(inputs, run)) is None:
-                if run.reports_methods:
-                    run.report("choosing the message types to flood")
-                remember(inputs, types := self._run_trials(pilot), run)
+                self._report_choice()
+                remember(inputs, types := self._run_trials(), run)
             chosen.append(types)
         return chosen[0]
 
-    def _run_trials(self, pilot: Model) -> frozenset[str]:
-        source = emit_floodable(pilot, self._limits.run)
-        trial = partial(search_flooded, source, replace(self._limits, seconds=0.0))
-        names = [sending.message.name for sending in source.layout.sendings]
-        key = f"flooded types of {pilot.protocol.name} among {names} for {sorted(pilot.only or ())}"
-        if self._uses_earlier_types and (types := _try_earlier_types(key, trial)):
-            return types
-        choice = choose_types(trial, names, [name for name in names if not carries_data(pilot, name)])
+    def _report_choice(self) -> None:
+        if self._limits.run.reports_methods:
+            self._limits.run.report("choosing the message types to flood")
+
+    def _run_trials(self) -> frozenset[str]:
+        if (found := self._try_earlier_types()) is not None:
+            return found[0]
+        choice = choose_types(self._try, self._list_types(), self._list_likely_types())
         if self._uses_earlier_types and choice.types:
-            RESULTS.save(key, json.dumps([sorted(choice.types), choice.states]))
+            RESULTS.save(self._name_choice(), json.dumps([sorted(choice.types), choice.states]))
         return choice.types
+
+    def _try_earlier_types(self) -> tuple[frozenset[str], Outcome] | None:
+        if not self._uses_earlier_types or (text := RESULTS.load(self._name_choice())) is None:
+            return None
+        names, states = json.loads(text)
+        outcome = self._try(types := frozenset[str](names), MAX_GROWTH * states)
+        return (types, outcome) if outcome.status is Status.EXHAUSTED else None
+
+    def _try(self, types: frozenset[str], max_states: int) -> Outcome:
+        """Search the pilot, unless the command has already done so."""
+        key = digest(self._pilot), types, max_states
+        if key not in self._trials:
+            limits = replace(self._limits, seconds=0.0)
+            self._trials[key] = search_flooded(self._pilot_source, limits, types, max_states)
+        return self._trials[key]
+
+    def _list_types(self) -> list[str]:
+        return [sending.message.name for sending in self._pilot_source.layout.sendings]
+
+    def _list_likely_types(self) -> list[str]:
+        return [name for name in self._list_types() if not carries_data(self._pilot, name)]
+
+    def _name_choice(self) -> str:
+        pilot = self._pilot
+        return f"flooded types of {pilot.protocol.name} among {self._list_types()} for {sorted(pilot.only or ())}"
 
 
 def search_flooded(
@@ -162,12 +223,8 @@ def search_flooded(
     return outcome
 
 
-def _try_earlier_types(key: str, trial: Trial) -> frozenset[str] | None:
-    if (text := RESULTS.load(key)) is None:
-        return None
-    names, states = json.loads(text)
-    types = frozenset[str](names)
-    return types if trial(types, MAX_GROWTH * states).status is Status.EXHAUSTED else None
+def _is_safe(types: frozenset[str], outcome: Outcome) -> bool:
+    return outcome.status is Status.EXHAUSTED and not outcome.hits and bool(types)
 
 
 def _build_pilot(model: Model) -> Model:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import mmap
 import os
 import signal
+import time
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager, ExitStack, nullcontext, suppress
 from dataclasses import replace
@@ -35,6 +36,8 @@ MEMORY_DIVISOR = 4
 """The workers share this part of the default memory limit, which is what that limit leaves free."""
 NICENESS = 3
 """Halves the weight of a worker's threads, so that they leave a core to the serial work of the first process."""
+COLLECTION_SECONDS = 1.0
+"""How long a command whose time is up waits for the results of its workers."""
 PROGRESS_BYTES = 256
 FREE, CLAIMED = 0, 1
 
@@ -124,6 +127,15 @@ class BackgroundExplorer:
         results = filter(None, map(self._read_result, sorted(self._futures)))
         return next((result for result in results if result.answer is Answer.VIOLATED), None)
 
+    def collect(self) -> list[Exploration]:
+        """Return what the workers have decided by the deadline, at which they stop too."""
+        self._claims[:] = bytes([CLAIMED]) * len(self._claims)
+        end = time.monotonic() + COLLECTION_SECONDS
+        for future in self._futures.values():
+            wait_briefly([future], max(end - time.monotonic(), 0))
+        results = filter(None, map(self._read_result, sorted(self._futures)))
+        return [result for result in results if result.is_safe or result.answer is Answer.VIOLATED]
+
     def _read_result(self, index: int, on_stage: Callable[[StageRun], None] | None = None) -> Exploration | None:
         future = self._futures[index]
         if not future.done() or future.cancelled() or future.exception() or future.result() is None:
@@ -164,7 +176,7 @@ class BackgroundExplorer:
                 run = replace(run, lookahead=Lookahead(cleanup, results=self._analyses))
                 exploration = self._explore(model, self._options.with_limits(run=run, memory_bytes=memory_bytes))
             signal.signal(signal.SIGINT, signal.SIG_IGN)
-            is_useful = _is_final(exploration) or exploration.answer is Answer.VIOLATED
+            is_useful = _is_final(exploration) or exploration.is_safe or exploration.answer is Answer.VIOLATED
             return serialize(exploration, _list_shared(model)) if is_useful else None, stages
         finally:
             signal.signal(signal.SIGINT, signal.SIG_IGN)
@@ -173,8 +185,7 @@ class BackgroundExplorer:
 def _allows_workers(options: Options) -> bool:
     """Return whether a check is an exhaustive search in memory, with no limit that the workers would have to share."""
     is_in_memory = options.checkpoint_directory is None and options.distribution is None and options.sampling is None
-    is_unlimited = not options.limits.memory_bytes and options.run.seconds_left == float("inf")
-    return is_in_memory and is_unlimited and can_use_second_process(options.limits)
+    return is_in_memory and not options.limits.memory_bytes and can_use_second_process(options.limits)
 
 
 def _list_shared(model: Model) -> tuple[object, ...]:

@@ -56,6 +56,18 @@ def _select_small_clusters(agenda: Agenda) -> list[Task]:
     return [task for task in tasks if task in examples or max(task.model.sizes) < SMALL_SIZE]
 
 
+def _select_every_small_cluster(agenda: Agenda) -> list[Task]:
+    return [task for task in agenda.tasks if task.is_small_cluster and not task.model.for_proofs]
+
+
+def _select_small_with_constants(agenda: Agenda) -> list[Task]:
+    return [task for task in _select_every_small_cluster(agenda) if task.model.given]
+
+
+def _select_small_first(agenda: Agenda) -> list[Task]:
+    return list(dict.fromkeys((*_select_every_small_cluster(agenda), *agenda.tasks)))
+
+
 def _select_examples(agenda: Agenda) -> list[Task]:
     """Return each cluster with a few values of its constants."""
     return [task for tasks in _group_by_cluster(agenda.tasks) for task in _spread(tasks)]
@@ -163,10 +175,12 @@ def _may_sample_large(task: Task, claim: Property) -> bool:
 
 
 def _precedes_large_searches(task: Task, _: Property) -> bool:
-    """Return whether a liveness search is small, or is all that the user has asked for."""
-    if task.entry.is_safe:
-        return task.is_small_cluster or not task.is_costly
-    return task.is_small_cluster and _is_paused(task) and _asks_only_liveness(task.agenda)
+    return task.entry.is_safe and (task.is_small_cluster or not task.is_costly)
+
+
+def _precedes_safety(task: Task, _: Property) -> bool:
+    """Return whether a small liveness search is all that the user has asked for."""
+    return not task.entry.is_safe and task.is_small_cluster and _is_paused(task) and _asks_only_liveness(task.agenda)
 
 
 # The stages
@@ -189,7 +203,7 @@ RECOVERY_PROOF = LivenessStage("recovery proof", liveness.prove_recovery, _is_la
 SAMPLED_RECOVERY = LivenessStage("sampled recovery", liveness.sample_recovery, _may_sample, cpu_seconds=6)
 EARLY_FLOODING = SafetyStage("early flooding", safety.flood, _may_flood, cpu_seconds=2)
 EARLY_LIVENESS = LivenessStage("early liveness", liveness.check_property, _is_early, cpu_seconds=3)
-BRIEF_FLOODING = SafetyStage("brief flooding", safety.flood_briefly, _may_flood_large)
+BRIEF_FLOODING = SafetyStage("brief flooding", safety.flood_briefly, _may_flood)
 SCREENING = SafetyStage("screening of flooded types", safety.screen_flooding, _may_flood_large, cpu_seconds=15)
 FLOODING = SafetyStage("flooding", safety.flood, _may_flood)
 EXACT_SEARCH = SafetyStage("exact search", safety.search_exactly, _is_paused)
@@ -198,6 +212,7 @@ BUDGETED_SEARCH = replace(EXACT_SEARCH, applies=_may_spend_budget)
 LIVENESS = LivenessStage("liveness", liveness.check_property, lambda task, _: task.entry.is_safe)
 SMALL_LIVENESS = replace(LIVENESS, applies=_precedes_large_searches)
 BUDGETED_LIVENESS = (replace(SMALL_LIVENESS, cpu_seconds=60), replace(EARLY_LIVENESS, applies=_is_early_and_single))
+REQUESTED_LIVENESS = replace(LIVENESS, applies=_precedes_safety, cpu_seconds=60)
 LARGE_SAMPLES = tuple(replace(stage, applies=_may_sample_large) for stage in (RECOVERY_PROOF, SAMPLED_RECOVERY))
 
 SMALL_TIMELY_RUNS = SpecStage(
@@ -211,6 +226,7 @@ LARGE_TIMELY_RUNS = replace(
     SMALL_TIMELY_RUNS, name="simulation of large clusters", attempt=timely.run_large_clusters, runs_ahead=True
 )
 WALKS = SpecStage("random walks", walks.take_walks, _may_walk, runs_ahead=True, describe=walks.describe_findings)
+KNOWN_INVARIANTS = SpecStage("known invariants", proofs.try_stored_invariants, proofs.has_open_models, cpu_seconds=15)
 
 # The plans
 
@@ -231,8 +247,14 @@ TIMELY_RUNS: Plan = (SMALL_TIMELY_RUNS, replace(LARGE_TIMELY_RUNS, runs_ahead=Fa
 """The part of `REFUTATION` that can refute a spec whose safety and recovery are proved."""
 
 COMPLETION: Plan = (
-    Round(_select_all, (*QUICK_STAGES, BRIEF_FLOODING, *BUDGETED_LIVENESS), is_parallel=True),
-    SpecStage("known invariants", proofs.try_stored_invariants, proofs.has_open_models, cpu_seconds=15),
+    # The small clusters come first, because the time may be up before the large ones are decided.
+    Round(_select_every_small_cluster, (*QUICK_STAGES, BRIEF_FLOODING, REQUESTED_LIVENESS), is_parallel=True),
+    replace(KNOWN_INVARIANTS, applies=proofs.has_open_small_cluster),
+    Round(_select_every_small_cluster, (*QUICK_STAGES, FLOODING, EXACT_SEARCH), is_parallel=True),
+    # A single liveness search needs only one core, so it shares the next round with brief searches of larger sizes.
+    Round(_select_small_with_constants, (*QUICK_STAGES, *BUDGETED_LIVENESS), is_parallel=True),
+    Round(_select_small_first, (*QUICK_STAGES, BRIEF_FLOODING, *BUDGETED_LIVENESS), is_parallel=True),
+    KNOWN_INVARIANTS,
     SpecStage("invariant inference", proofs.start_inference, proofs.can_infer),
     Round(
         _select_all,

@@ -21,7 +21,7 @@ from oneleader.modelcheck.search.schedule.background_tests import StageResult, a
 from oneleader.modelcheck.search.schedule.conclusions import Conclusions
 from oneleader.modelcheck.search.schedule.evidence import FinishedSearch
 from oneleader.modelcheck.search.schedule.record import Record
-from oneleader.modelcheck.search.schedule.stages.stored import save_result
+from oneleader.modelcheck.search.schedule.stages.stored import save_progress, save_result
 from oneleader.modelcheck.search.schedule.tasks import Agenda, Plan, Request, Round, SpecStage, Task, ignore
 from oneleader.modelcheck.search.verdict import Exploration, Verdict
 from oneleader.modelcheck.semantics.model import Model
@@ -76,6 +76,7 @@ class Runner:
                     self._follow(plan, options)
                 except OutOfTimeError:
                     status = Status.TIME
+                    self._keep_progress(options)
                 except KeyboardInterrupt:
                     status, self.is_interrupted = Status.CANCELLED, True
                     if self._own_workers is not None and (found := self._own_workers.interrupt()) is not None:
@@ -119,6 +120,14 @@ class Runner:
                 adopt_result(result, self.agenda, options.run)
         if stage.is_due(self.agenda):
             try_spec_stage(stage, self.agenda, options)
+
+    def _keep_progress(self, options: Options) -> None:
+        """Take the results of the workers, and store all that is decided, so that a later command continues from it."""
+        if self._own_workers is not None and options.run.seconds_left <= 0:
+            for result in self._own_workers.collect():
+                self.agenda.record.add(FinishedSearch(result))
+        for task in self.agenda.tasks:
+            save_progress(task, options)
 
     def _keep_tests(self, options: Options) -> None:
         """Take what the jobs have found, although the plan has been stopped before those rows."""
@@ -199,7 +208,7 @@ def _work(shared: Round, task: Task, options: Options) -> Exploration:
     try:
         with defer_checks(options.run) as run:
             try_stages(shared.stages, task, options.with_run(run))
-            if not task.entry.is_violated:
+            if not task.entry.is_violated and (task.entry.is_safe or not run.is_expired):
                 wait_for_checks(run)
     except KeyboardInterrupt:
         if not task.entry.is_violated:

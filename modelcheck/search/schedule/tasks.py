@@ -16,6 +16,7 @@ from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
 from oneleader.modelcheck.search.random_runs.walks import WalkViolation
 from oneleader.modelcheck.search.reuse import EarlierRun, is_reusable
 from oneleader.modelcheck.search.safety.exploration import RemarkCallback
+from oneleader.modelcheck.search.safety.flooded_search import FloodMemory
 from oneleader.modelcheck.search.safety.searcher import Searcher, SearchResult
 from oneleader.modelcheck.search.schedule.evidence import Evidence, SafetyProof
 from oneleader.modelcheck.search.schedule.record import Entry, Record
@@ -130,7 +131,7 @@ class Agenda:
     cleanup: ExitStack = field(default_factory=ExitStack)
     has_news: Callable[[Entry], bool] = lambda _: False
     take_news: Callable[[], Iterable[Evidence]] = tuple
-    flood_corrections: dict[str, frozenset[str]] = field(default_factory=dict)
+    flooding: FloodMemory = field(default_factory=FloodMemory)
     overruns: dict[tuple[Stage, str], list[int]] = field(default_factory=dict)
 
     @property

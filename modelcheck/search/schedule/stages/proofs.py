@@ -37,6 +37,10 @@ def _list_open_small_clusters(agenda: Agenda) -> list[Task]:
     return paused if agenda.request.prover is not None else []
 
 
+def has_open_small_cluster(agenda: Agenda) -> bool:
+    return bool(_list_open_small_clusters(agenda))
+
+
 def has_open_models(agenda: Agenda) -> bool:
     return bool(_list_open_small_clusters(agenda) or list_unproved(agenda))
 

@@ -66,9 +66,7 @@ def flood(task: Task, options: Options, max_states: int = 0) -> FinishedSearch |
     assert task.paused is not None
     searcher, first = task.paused
     limits = replace(searcher.get_limits(options), max_states=options.limits.max_states or max_states)
-    search = FloodedSearch(
-        task.model, limits, task.agenda.flood_corrections, is_repeatable=options.choice.is_repeatable
-    )
+    search = FloodedSearch(task.model, limits, task.agenda.flooding, is_repeatable=options.choice.is_repeatable)
     try:
         outcome, real = search.run(watch_search(options.run)), first.outcome
     except OutOfTimeError:  # The user's limit for this model may have passed, and would start again in the next stage.
@@ -85,9 +83,7 @@ def flood(task: Task, options: Options, max_states: int = 0) -> FinishedSearch |
 
 def screen_flooding(task: Task, options: Options) -> None:
     """Drop the flooded types that would spoil a long search."""
-    FloodedSearch(
-        task.model, options.limits, task.agenda.flood_corrections, is_repeatable=options.choice.is_repeatable
-    ).screen()
+    FloodedSearch(task.model, options.limits, task.agenda.flooding, is_repeatable=options.choice.is_repeatable).screen()
 
 
 def search_exactly(task: Task, options: Options) -> FinishedSearch:

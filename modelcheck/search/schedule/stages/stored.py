@@ -21,8 +21,11 @@ def load_result(task: Task, options: Options) -> FinishedSearch | None:
         return FinishedSearch(task.checkpoint.found)
     if task.request.reuse and is_reusable(options):
         task.earlier_run = EarlierRun(task.model, options)
-        whole = task.earlier_run.load(accepts_proof=task.request.prover is not None)
-        if (exploration := whole or task.earlier_run.load_safety()) is not None:
+        accepts_proof = task.request.prover is not None
+        found = task.earlier_run.load(accepts_proof=accepts_proof)
+        if found is None and task.entry.claims:
+            found = task.earlier_run.load_unfinished(accepts_proof=accepts_proof)
+        if (exploration := found or task.earlier_run.load_safety()) is not None:
             task.request.on_remark(REUSE_REMARK)
             return FinishedSearch(exploration)
     return None
@@ -42,3 +45,14 @@ def save_result(task: Task, options: Options) -> None:
         task.checkpoint.save(result)
     if task.request.reuse and is_reusable(options) and result.answer is Answer.HOLDS:
         call_after_checks(partial((task.earlier_run or EarlierRun(task.model, options)).save, result), run)
+
+
+def save_progress(task: Task, options: Options) -> None:
+    """Store what a time limit has left of a model whose safety holds, once the compilation checks have passed."""
+    result = task.entry.result
+    if result is None or not result.is_safe or result.is_interrupted or result.answer is Answer.VIOLATED:
+        return
+    if task.request.reuse and is_reusable(options) and not (task.entry.is_proved and task.request.prover is None):
+        earlier = task.earlier_run or EarlierRun(task.model, options)
+        save = earlier.save if result.answer is Answer.HOLDS else earlier.save_unfinished
+        call_after_checks(partial(save, result), options.run)

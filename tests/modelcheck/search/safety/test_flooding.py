@@ -2,6 +2,7 @@
 
 import json
 from dataclasses import replace
+from unittest.mock import Mock
 
 import msgspec
 import pytest
@@ -87,7 +88,14 @@ def test_verdict_names_the_method_and_has_real_witnesses(check):
     verdict = check(GREETINGS)
     msgspec.convert(verdict, VerdictFile)
     assert (verdict["exit_status"], verdict["not_decided"], verdict["coverage"]["complete"]) == (0, [], True)
-    assert (verdict["explorations"][0]["method"], list_flooded(verdict)) == ("flooding", [["bye", "hello"]])
+    assert (verdict["explorations"][0]["method"], list_flooded(verdict)) == ("flooding", [["hello"]])
+
+
+def test_pilot_is_decided_by_its_first_trial_that_finishes(check, monkeypatch):
+    monkeypatch.setattr(flooded_search, "search_flooded", search := Mock(wraps=flooded_search.search_flooded))
+    assert list_flooded(check(GREETINGS)) == [["hello"]]
+    assert [call.args[3] for call in search.call_args_list].count(budgets.FLOOD_TRIAL_STATES) == 1
+    assert list_flooded(check(GREETINGS, "--nodes", "4")) == [["bye", "hello"]]
 
 
 def test_summary_matches_golden(run, default_walks):
@@ -103,7 +111,7 @@ def test_options_keep_the_search_exact(check, options):
 
 def test_type_that_is_harmful_only_in_a_large_cluster_is_dropped(check):
     verdict = check(GREETINGS + "safety few: size({n in node if n.is_fooled}) < 4\n", "--nodes", "3,4")
-    assert (verdict["exit_status"], list_flooded(verdict)) == (0, [["bye", "hello"], ["hello"]])
+    assert (verdict["exit_status"], list_flooded(verdict)) == (0, [["hello"], ["hello"]])
 
 
 def test_walks_name_the_harmful_type_before_a_long_search(check, reused_results, monkeypatch):
@@ -172,14 +180,14 @@ def test_compilation_check_rejects_a_wrong_flooded_model(run, monkeypatch, fault
         return replace(source, program=replace(program, model=code))
 
     monkeypatch.setattr(flooded_search, "emit_floodable", emit_wrongly)
-    result = run(GREETINGS)
+    result = run(GREETINGS, "--nodes", "4")
     assert (result.returncode, "--without flooding" in " ".join(result.stderr.split())) == (3, True)
 
 
 def test_edited_spec_keeps_its_types(check, reused_results, monkeypatch):
-    expected = list_flooded(check(GREETINGS))
+    expected = list_flooded(check(GREETINGS, "--nodes", "4"))
     monkeypatch.delattr(flooded_search, "choose_types")
-    assert list_flooded(check(GREETINGS.replace("< 9", "< 8"))) == expected
+    assert list_flooded(check(GREETINGS.replace("< 9", "< 8"), "--nodes", "4")) == expected
 
 
 def test_ctrl_c_in_a_flooded_search_decides_nothing(check, monkeypatch):

@@ -75,7 +75,7 @@ def check(text, *properties, seconds=math.inf, jobs=1, reduced_after=5, **change
     options = replace(plan.options, choice=replace(CHECK_ENGINE, reduced_after=reduced_after))
     options = options.with_limits(threads=jobs, run=RunContext(jobs=jobs, on_stage=stages.append))
     request = replace(Request(plan.protocol, plan.checks, options, walks=plan.walks), **changes)
-    (verdict,) = Runner(request).run(tuple(map(set_budgets, CHEAPEST_FIRST)))
+    *_, verdict = Runner(request).run(tuple(map(set_budgets, CHEAPEST_FIRST)))
     return verdict, stages
 
 
@@ -133,6 +133,12 @@ def test_walks_on_another_core_find_the_same_run(is_strict, monkeypatch):
     monkeypatch.setattr("threading.enumerate", list)  # The test runner has threads.
     monkeypatch.setattr(walks, "find_walk_violation", lambda *given: os.getpid() != parent and find_violation(*given))
     assert find_runs(2) == expected
+
+
+def test_small_cluster_is_decided_before_any_long_search_of_a_large_one():
+    verdict, stages = check(DIALS.replace("3, 1 nodes", "4 nodes") + "check later: 3 nodes\n")
+    subjects = [item.subject[0] for item in stages if "exact" in item.name or "liveness" in item.name]
+    assert (verdict.answer, subjects) == (Answer.HOLDS, ["3", "3", "4", "4"])
 
 
 def test_first_cluster_is_decided_before_the_walks(monkeypatch):
