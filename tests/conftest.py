@@ -39,6 +39,8 @@ budgets.WALK_STEPS = 200_000
 SIMPLER_RUN_STATES, budgets.SIMPLER_RUN_STATES = budgets.SIMPLER_RUN_STATES, 0
 # The search for a further violated property must not depend on the machine's speed.
 budgets.STANDARD_VIOLATION_SECONDS = 5.0
+# Nor must the explanations of an unfinished proof.
+budgets.EXPLANATION_SECONDS = 180.0
 
 register_profiles()
 

@@ -32,6 +32,8 @@ COMMAND = "python -m bench.checker.answers"
 GOAL_SECONDS = 60.0
 ANSWERS = {
     "check": {
+        r"^\w+: holds within bounds for [^;(]*[3-9].*; the time was up": "three nodes decided",
+        r"^\w+: (.*; the time was up|unknown \(.*total time limit)": "unfinished",
         r"^(?!oneleader:)\w+(?: \(.*\))?: holds.* tested": "partly tested",
         r"^(?!oneleader:)\w+(?: \(.*\))?: (?:the properties )?hold": "holds",
         r"^(?!oneleader:)\w+(?: \(.*\))?: (violated|vacuous)": r"\1",

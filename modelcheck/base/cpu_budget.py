@@ -5,6 +5,8 @@ from __future__ import annotations
 import math
 import os
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 
 from oneleader.modelcheck.base.process_times import read_cpu_seconds
 
@@ -50,3 +52,20 @@ class CpuBudget:
         self._owner = os.getpid()
         self._limit = time.process_time() + self._left
         self._workers: dict[int, float] = {}
+
+
+class CpuAllowance:
+    """An amount of CPU time that some pieces of work share. Unlike a budget, it is not spent between them."""
+
+    def __init__(self, seconds: float) -> None:
+        self.seconds_left = seconds
+
+    @contextmanager
+    def spend(self, share: float = 1.0) -> Iterator[CpuBudget]:
+        """Provide a budget with a share of what is left, and deduct what it has lost by the end of the block."""
+        granted = share * self.seconds_left
+        budget = CpuBudget(granted)
+        try:
+            yield budget
+        finally:
+            self.seconds_left = max(self.seconds_left - granted + budget.seconds_left, 0.0)

@@ -10,13 +10,13 @@ import math
 import os
 import threading
 import time
-from collections.abc import Callable, Collection, Hashable
-from contextlib import ExitStack
+from collections.abc import Callable, Collection, Hashable, Iterator
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from oneleader.modelcheck.base.cores import count_default_jobs
-from oneleader.modelcheck.base.cpu_budget import CpuBudget
+from oneleader.modelcheck.base.cpu_budget import CpuAllowance, CpuBudget
 from oneleader.modelcheck.base.signals import defer_interrupts, intercept_interrupts
 from oneleader.modelcheck.base.threads import mark_fork_safe
 from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE, ResultCache
@@ -142,6 +142,12 @@ class RunContext:
     def within_cpu(self, seconds: float) -> RunContext:
         """Return a context for a part of this run that also stops after `seconds` of CPU time."""
         return self if seconds == math.inf else replace(self, budgets=(*self.budgets, CpuBudget(seconds)))
+
+    @contextmanager
+    def draw_on(self, allowance: CpuAllowance, share: float = 1.0) -> Iterator[RunContext]:
+        """Provide a context for a part of this run that also stops once it has spent a share of an allowance."""
+        with allowance.spend(share) as budget:
+            yield replace(self, budgets=(*self.budgets, budget))
 
     def take_share(self, share: float) -> RunContext:
         """Return a context for a part of this run that gets a fraction of the remaining wall time and CPU time."""

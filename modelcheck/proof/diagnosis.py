@@ -11,7 +11,6 @@ from contextlib import suppress
 from dataclasses import replace
 from itertools import islice
 
-from oneleader.modelcheck.base.budgets import CLAUSE_SECONDS
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof.explain.clause_check import ClauseResult, check_clauses
@@ -104,9 +103,7 @@ class Examination:
             )
             return restore(self._prove(append_clauses(protocol, clauses), options, limited))
 
-        reduced = prove_without(
-            self._protocol, omitted, self._options, run.within_cpu(CLAUSE_SECONDS), prove_from_clauses
-        )
+        reduced = prove_without(self._protocol, omitted, self._options, run, prove_from_clauses)
         return reduced is not None and len(reduced.sizes) == len(self._options.sizes)
 
     def _prove_standard_properties(self, best: Proof, run: RunContext) -> Proof | None:

@@ -12,7 +12,6 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import replace
 
-from oneleader.modelcheck.base.budgets import EXAMINATION_SECONDS
 from oneleader.modelcheck.base.jobs import Job, start_on_free_core
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE
@@ -62,13 +61,13 @@ class Handover:
         """Start the examination on another core. If none is free, do it now, for as long as `run` allows."""
 
         def work(emit: Callable[[Finding], None], own: RunContext) -> None:
-            self._examine(emit, replace(own, jobs=own.jobs - 1).within_cpu(EXAMINATION_SECONDS))
+            self._examine(emit, replace(own, jobs=own.jobs - 1))
 
         self.is_started = True
         self._worker = self._cleanup.enter_context(start_on_free_core(work, self._run))
         if self._worker is None:
             inline = replace(run.quiet(), cache=NO_CACHE, is_on_cluster=False)
-            self._examine(self._findings.add, inline.within(self._inline_seconds).within_cpu(EXAMINATION_SECONDS))
+            self._examine(self._findings.add, inline.within(self._inline_seconds))
             self.stop_examining()
 
     def note_failure(self) -> None:

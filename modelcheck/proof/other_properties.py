@@ -6,7 +6,6 @@ from collections.abc import Callable, Collection
 from contextlib import suppress
 from dataclasses import replace
 
-from oneleader.modelcheck.base.budgets import OTHER_PROPERTIES_SECONDS
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.proof.invariants.common.inferred_clauses import count_learned
 from oneleader.modelcheck.proof.search.attempts import (
@@ -39,7 +38,7 @@ def prove_other_properties(failed: Proof, options: ProofOptions, run: RunContext
         settled = {claim.name for claim in failed.reduced.original.properties}
         if failed.reduced.uses_membership_theorem or all(claim.name in settled or claim in omitted for claim in own):
             return failed
-    limited = run.until(options.search_deadline + options.overtime_seconds).within_cpu(OTHER_PROPERTIES_SECONDS)
+    limited = run.until(options.search_deadline + options.overtime_seconds)
     names = [claim.name for claim in omitted]
     run.report(f"proving the properties other than {', '.join(names)}")
     reduced = prove_without(protocol, names, options, limited, prove)

@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.cpu_budget import CpuBudget
+from oneleader.modelcheck.base.cpu_budget import CpuAllowance, CpuBudget
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.proof import established
@@ -88,6 +88,7 @@ class ProofTask:
     was_thorough: bool = False
     has_sought_violation: bool = False
     quick_failure: CpuBudget = field(default_factory=lambda: CpuBudget(budgets.QUICK_FAILURE_SECONDS))
+    explanation_time: CpuAllowance = field(default_factory=lambda: CpuAllowance(budgets.EXPLANATION_SECONDS))
     findings: Findings = field(init=False)
 
     def __post_init__(self) -> None:

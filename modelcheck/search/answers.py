@@ -199,7 +199,9 @@ def report_unstarted(model: Model, status: Status = Status.CANCELLED, run: RunCo
     placeholder = report_no_search(
         model, Answer.UNKNOWN, f"{describe_stop(status, run)} before the search had a result"
     )
-    return replace(placeholder, outcome=outcome, properties=tuple(iter_property_results(model, outcome, False, ())))
+    # Not even the quorums have been compared.
+    results = (replace(item, result=Result.UNDECIDED) for item in iter_property_results(model, outcome, False, ()))
+    return replace(placeholder, outcome=outcome, properties=tuple(results))
 
 
 def report_no_search(model: Model, answer: Answer, reason: str) -> Exploration:

@@ -75,10 +75,18 @@ def report(upgrade: Upgrade, old: str, new: str) -> Iterator[str | Trace]:
 
 def state_answer(upgrade: Upgrade, old: str, new: str) -> str:
     """Return the verdict line."""
-    answer = RESTART_ANSWERS[upgrade.answer] if upgrade.is_restart_only else format_answer(upgrade, old, new)
+    answer, needs = _describe_answer(upgrade, old, new), upgrade.needs
+    if (smaller := upgrade.smaller) is not None and smaller.answer is Answer.HOLDS:
+        lowest, real = (describe_bounds(own.rolling.decisive.model) for own in (smaller, upgrade))
+        known = f"{_describe_answer(smaller, old, new)} {lowest}{format_condition(smaller.needs)}"
+        answer, needs = f"{known}; the time was up, so the answer for {real} is unknown", ()
     limit = "; this is about the specs only, because no package can be generated" if upgrade.obstacle else ""
     losses = describe_discarded(upgrade.rolling.mixed.succession, has_rollback=upgrade.back is not None)
-    return f"{old} -> {new}: {answer}{format_condition(upgrade.needs)}{limit}{losses and '; '}{losses}"
+    return f"{old} -> {new}: {answer}{format_condition(needs)}{limit}{losses and '; '}{losses}"
+
+
+def _describe_answer(upgrade: Upgrade, old: str, new: str) -> str:
+    return RESTART_ANSWERS[upgrade.answer] if upgrade.is_restart_only else format_answer(upgrade, old, new)
 
 
 def describe_discarded(change: SpecChange, *, has_rollback: bool) -> str:

@@ -6,6 +6,7 @@ after a restart. If the election of a leader needs an input, the result names it
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
@@ -13,6 +14,7 @@ from functools import cache, partial
 
 from oneleader.modelcheck.analysis.reductions import REBASED
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.models.needs import Need, merge_needs, rename_inputs
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.schedule.background import BackgroundExplorer
@@ -22,7 +24,13 @@ from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD, MixedCluster, World, build_mixed_cluster
+from oneleader.modelcheck.upgrades.mixed_cluster import (
+    SOMEBODY_CAN_LEAD,
+    MixedCluster,
+    World,
+    build_mixed_cluster,
+    has_bounds_above,
+)
 from oneleader.modelcheck.upgrades.proof import ProofAttempt
 from oneleader.modelcheck.upgrades.quorums import find_disjoint_quorums
 from oneleader.modelcheck.upgrades.shared_properties import list_shared_names
@@ -31,6 +39,8 @@ from oneleader.spec.analysis.upgrade import IncompatibleSpecsError
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
+
+LOWEST_BOUND = 1
 
 
 @immutable
@@ -90,6 +100,8 @@ class Upgrade:
     """A cluster in which a quorum of the old spec and one of the new spec are disjoint, if the user may have it."""
     excluded_quorums: str = ""
     """Such a cluster among the sizes that the user has left out."""
+    smaller: Upgrade | None = None
+    """The results within the lowest bounds, if the time was up before those within the real ones."""
 
     @property
     def not_decided(self) -> list[str]:
@@ -177,6 +189,24 @@ def _explore_ahead(plans: Iterable[Callable[[], _Scenario]], options: Options) -
 
 ScenarioCallback = Callable[[str], None]
 """A progress callback that receives the name of each scenario before it is checked."""
+
+
+def check_smallest_first(
+    check: Callable[[World], Upgrade], specs: tuple[Protocol, Protocol], world: World, run: RunContext
+) -> Upgrade:
+    """Call `check`. If the time is limited, do so with the lowest bounds first, so that there is a result to show."""
+    can_lower = world.within is None and any(has_bounds_above(spec, LOWEST_BOUND) for spec in specs)
+    if run.seconds_left == math.inf or not can_lower:
+        return check(world)
+    smaller = check(replace(world, max_bound=LOWEST_BOUND))
+    is_interrupted = any(result.verdict.is_interrupted for result in smaller.scenarios)
+    if is_interrupted or (run.is_expired and smaller.answer is not Answer.HOLDS):
+        return smaller
+    # Even after a violation, the claims about the other scenarios need the real bounds.
+    upgrade = check(world)
+    if upgrade.answer is not Answer.UNKNOWN or not run.is_expired:
+        return upgrade
+    return smaller if smaller.answer is Answer.VIOLATED else replace(upgrade, smaller=smaller)
 
 
 def check_upgrade(

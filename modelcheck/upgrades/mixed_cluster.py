@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import astuple, replace
 from itertools import islice
 
+from oneleader.modelcheck.analysis.lower_bounds import lower_bounds
 from oneleader.modelcheck.upgrades.merge_specs import QUORUM, Sides, conjoin, rename_apart
 from oneleader.modelcheck.upgrades.renaming import Renaming, apply_renaming
 from oneleader.modelcheck.upgrades.shapes import collect_spellings
@@ -46,7 +47,7 @@ from oneleader.spec.environment import (
 from oneleader.spec.formatting.format import format_declaration, format_source
 from oneleader.spec.immutable import immutable
 from oneleader.spec.parsing.parser import parse
-from oneleader.spec.protocol import Check, Fault, FaultKind, Network, ProcessKind, Protocol, Timing
+from oneleader.spec.protocol import Bound, Check, Fault, FaultKind, Network, ProcessKind, Protocol, Timing
 from oneleader.spec.source import NOWHERE, Source
 from oneleader.spec.syntax import Word
 from oneleader.spec.traversal import walk_nodes
@@ -77,6 +78,8 @@ class World:
     """
     claims: frozenset[str] = frozenset()
     """The properties of both specs to state for the mixed cluster."""
+    max_bound: int | None = None
+    """The most that the bounds of the first check may be. Constants keep theirs, and so all their values."""
 
 
 @immutable
@@ -118,7 +121,7 @@ def build_mixed_cluster(old: Protocol, new: Protocol, world: World, mode: Upgrad
             raise IncompatibleSpecsError(("an upgrade consists of restarts; remove `without restart` from --within",))
         if is_founded_anew(cluster.succession) and any(declared.founders is not None for declared in rows):
             raise IncompatibleSpecsError(("all existing nodes become the founders; remove `founders` from --within",))
-    row = world.within or _merge_bounds(sides, cluster.succession, by_old=world.by_old)
+    row = world.within or _merge_bounds(sides, cluster.succession, world)
     if world.within is not None:
         row = _bound_old_records(row, cluster)
     body = row if isinstance(row, str) else "".join(f"\n    {line}" for line in row)
@@ -279,11 +282,23 @@ def _rename_free_timers(timing: Timing, renaming: Renaming) -> tuple[str, ...]:
     return tuple(renaming.timers.get(name, name) for name in timing.free)
 
 
-def _merge_bounds(sides: Sides, change: SpecChange, *, by_old: bool) -> str:
+def has_bounds_above(spec: Protocol, max_bound: int) -> bool:
+    return _list_first_bounds(spec, max_bound) != _list_first_bounds(spec, None)
+
+
+def _list_first_bounds(spec: Protocol, max_bound: int | None) -> tuple[Bound, ...]:
+    if not spec.checks:
+        return ()
+    row = spec.checks[0].rows[0]
+    return (row if max_bound is None else lower_bounds(spec, row, max_bound)).bounds
+
+
+def _merge_bounds(sides: Sides, change: SpecChange, world: World) -> str:
     """Format the first check of one spec, adding the other's bounds for the variables that it does not bound.
 
     The number of founders is omitted if all nodes are initial members.
     """
+    by_old = world.by_old
     first = next((item for item in (sides.old if by_old else sides.new) if isinstance(item, syntax.CheckItem)), None)
     if first is None:
         raise IncompatibleSpecsError(("the new spec has no check; pass one, such as --within '3 nodes'",))
@@ -292,7 +307,7 @@ def _merge_bounds(sides: Sides, change: SpecChange, *, by_old: bool) -> str:
     arguments: dict[tuple[str, str], int] = {}
     specs = [(change.new, sides.new_renaming), (change.old, sides.renaming)]
     for spec, renaming in reversed(specs) if by_old else specs:
-        for bound in spec.checks[0].rows[0].bounds if spec.checks else ():
+        for bound in _list_first_bounds(spec, world.max_bound):
             if bound.is_on_input:
                 event, _, name = bound.variable.partition(".")
                 arguments.setdefault((renaming.requests.get(event, event), renaming.local.get(name, name)), bound.limit)

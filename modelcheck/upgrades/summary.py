@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import chain
 
 from oneleader.modelcheck.render.columns import Column, describe_columns
 from oneleader.modelcheck.render.facts import Fact, Summary, format_briefly
@@ -26,11 +27,18 @@ from oneleader.modelcheck.upgrades.as_text import (
 from oneleader.modelcheck.upgrades.check import Upgrade
 
 
-def summarize_upgrade(upgrade: Upgrade, old: str, new: str, command: str, width: int) -> Summary:
-    """Return the short result. `command` builds the new nodes, and is suggested if a rolling upgrade is safe."""
+def summarize_upgrade(
+    upgrade: Upgrade, old: str, new: str, command: str, width: int, continuation: str = ""
+) -> Summary:
+    """Return the short result.
+
+    `command` builds the new nodes, and is suggested if a rolling upgrade is safe. `continuation` does the work for
+    which there was no time.
+    """
+    results = filter(None, (upgrade.smaller, upgrade))
     context = (
         f"upgrade from {old} to {new}",
-        *format_section("Holds", _list_claims(upgrade), width),
+        *format_section("Holds", chain.from_iterable(map(_list_claims, results)), width),
         *format_section("Unknown", _list_open_searches(upgrade), width),
         *format_section("Proof", describe_proof_attempt(upgrade), width),
         *format_section("Changes", list_changes(upgrade, old, new), width),
@@ -44,6 +52,9 @@ def summarize_upgrade(upgrade: Upgrade, old: str, new: str, command: str, width:
         *format_section("Next step" if upgrade.answer is Answer.HOLDS else "Problem", explanation, width),
         *format_section(
             "Next step", [f"To build the new nodes, run `{command}`."] if is_ready and command else (), width
+        ),
+        *format_section(
+            "Next step", [f"To continue from these results, run `{continuation}`."] if continuation else (), width
         ),
         *format_section("Obstacle", filter(None, [upgrade.obstacle]), width),
         state_answer(upgrade, old, new),

@@ -145,6 +145,7 @@ def report_of(
         notes=author.notes,
         losses=tuple(losses.values()),
         violation=msgspec.UNSET if inputs.violation is None else inputs.violation.text,
+        unfinished=inputs.unfinished or msgspec.UNSET,
         table=tuple(convert_table(table, list_columns(table))),
         overview=build_overview(table, own),
     )
@@ -213,7 +214,7 @@ def _list_omissions(
 ) -> Iterator[OmittedSection]:
     evidence, protocol = gathered.evidence, gathered.evidence.protocol
     included = set(wanted)
-    is_cut_short = any(
+    is_cut_short = bool(gathered.unfinished) or any(
         search.outcome is not None and search.outcome.status is Status.MEMORY for search in evidence.explorations
     )
     if evidence.refuted or (len(evidence.verdicts) == len(protocol.checks) and not is_cut_short):

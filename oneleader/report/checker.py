@@ -6,6 +6,7 @@ that it finds, which a reader replays.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -35,6 +36,7 @@ from oneleader.modelcheck.traces.trace import Trace
 from oneleader.report.evidence import ProvedProperties, add_leader_witness
 from oneleader.report.model import StepDuration
 from oneleader.report.scope import Scope
+from oneleader.report.time_limit import TimeLimit
 from oneleader.spec.builtin import is_correct_built_in
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Check, Property, Protocol
@@ -79,6 +81,7 @@ class Checker:
     scope: Scope
     on_result: Callable[[str], None]
     memory_bytes: int
+    time_limit: TimeLimit = field(default_factory=lambda: TimeLimit(math.inf))
     verdicts: list[Verdict] = field(default_factory=list)
     measured: list[StepDuration] = field(default_factory=list)
 
@@ -114,7 +117,8 @@ class Checker:
                     needs_coverage=True,
                     on_size=lambda searches: self.on_result(describe_passed_size(searches)),
                 )
-                (verdict,) = Runner(request).run(MODEL_BY_MODEL if self.scope.is_thorough else REPEATABLE)
+                plan = MODEL_BY_MODEL if self.scope.is_thorough else REPEATABLE
+                (verdict,) = Runner(request).run(self.time_limit.apply(plan))
                 if is_strict:
                     verdict = judge_coverage(protocol, check, verdict, request.options)
                 self._announce(verdict)

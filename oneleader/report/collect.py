@@ -6,6 +6,7 @@ proof search runs.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
@@ -36,6 +37,7 @@ from oneleader.report.optional_sections import (
 )
 from oneleader.report.proofs import list_proved_properties
 from oneleader.report.scope import Scope
+from oneleader.report.time_limit import TimeLimit
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import LIVENESS_KINDS, Protocol
 from oneleader.tools.explorer.frames import convert_for_report
@@ -72,6 +74,7 @@ class ReportInputs:
     needed: Mapping[str, Mapping[str, ClauseJustification]]
     measured: tuple[StepDuration, ...]
     violation: ProverViolation | None = None
+    unfinished: tuple[str, ...] = ()
 
 
 def collect_inputs(
@@ -82,14 +85,15 @@ def collect_inputs(
     *,
     is_brief: bool = False,
     is_unlimited: bool = False,
+    seconds: float = math.inf,
     violation: ProverViolation | None = None,
     scope: Scope = Scope(),
     on_result: Callable[[str], None] = lambda _: None,
 ) -> ReportInputs:
     """Run the checks, obtain the certificate and compute the optional sections.
 
-    The checks have a memory limit, and if the report `is_brief`, the later ones get only the cheap search for a
-    violation. `is_unlimited` lifts both limits. A known `violation` takes the place of that search.
+    The checks have a memory limit, and `seconds` between them. If the report `is_brief`, the later ones get only the
+    cheap search for a violation. `is_unlimited` lifts these limits. A known `violation` takes the place of that search.
     `on_result` receives a line for each result of the checks.
 
     Raises:
@@ -99,7 +103,9 @@ def collect_inputs(
         KeyboardInterrupt: A search was interrupted.
     """
     check_source(protocol)
-    checker = Checker(protocol, run, scope, on_result, 0 if is_unlimited and scope.is_strict() else MEMORY_LIMIT_BYTES)
+    limit = TimeLimit(math.inf) if is_unlimited else TimeLimit(seconds, scope.list_unfinished())
+    memory_bytes = 0 if is_unlimited and scope.is_strict() else MEMORY_LIMIT_BYTES
+    checker = Checker(protocol, run, scope, on_result, memory_bytes, limit)
     first, *others = checks = scope.list_checks(protocol)
     checker.run_checks([first])
     timely: tuple[TimelyResult, ...] = ()
@@ -145,7 +151,8 @@ def collect_inputs(
         uses_membership_theorem=certified is not None and MEMBERSHIP_THEOREM in certified.claimed.manifest.invariant,
     )
     measured = (*checker.measured, *(() if certified is None else certified.measured))
-    return ReportInputs(evidence, certified, sections, needed, (*measured, *list_durations(sections)), violation)
+    measured += tuple(list_durations(sections))
+    return ReportInputs(evidence, certified, sections, needed, measured, violation, tuple(sorted(limit.unfinished)))
 
 
 def _list_refuted(violation: ProverViolation | None) -> Iterator[RefutedProperty]:

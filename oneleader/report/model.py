@@ -448,6 +448,8 @@ class Report(Part, frozen=True, kw_only=True):
     """The guarantees of the runtime that the generated nodes lack, although such a spec or its baseline has them."""
     violation: str | msgspec.UnsetType = msgspec.UNSET
     """The trace file of a violation that was found outside the checks. A reader replays it instead of searching."""
+    unfinished: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
+    """The questions of the checks for which the author had no time. A reader leaves them out too."""
     table: tuple[RowPart, ...] = ()
     """The table of properties against cluster sizes, in the form that `check --json` has."""
     overview: Overview | None = None

@@ -28,6 +28,10 @@ class Scope:
         """Return the bounds within which to count the crashes that are tolerated, or None not to count them."""
         return subject.row
 
+    def list_unfinished(self) -> tuple[str, ...]:
+        """Return the questions to leave out of the checks, as `TimeLimit` names them."""
+        return ()
+
     def list_checks(self, protocol: Protocol) -> tuple[Check, ...]:
         return protocol.checks
 

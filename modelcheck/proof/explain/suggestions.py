@@ -12,7 +12,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
-from oneleader.modelcheck.base.budgets import SUGGESTION_CHECK_SECONDS, SUGGESTION_SECONDS
+from oneleader.modelcheck.base.budgets import SUGGESTION_CHECK_SECONDS
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.proof.explain.counterexamples import InvariantGap, ProofFailure, Suggestion, explore_checks
 from oneleader.modelcheck.proof.invariants.common.any_quorums import abstract_quorums
@@ -57,7 +57,7 @@ def suggest_clauses(failure: ProofFailure, options: ProofOptions, run: RunContex
     # The proof may assume a weaker network, on which other clauses about messages are true.
     network = resolve_assumptions(gap.part.original, options.network, options.faults).network
     gap = replace(gap, part=replace(gap.part, network=network))
-    run = run.until(options.search_deadline + options.overtime_seconds).within_cpu(SUGGESTION_SECONDS)
+    run = run.until(options.search_deadline + options.overtime_seconds)
     for create_source in _iter_sources(gap.part):
         with suppress(OutOfTimeError, UnprovableError):
             if suggestion := _suggest_from(create_source, gap, trace, run):

@@ -123,6 +123,11 @@ class Record:
                 entry.liveness[claim.name] = make_stopped_result(claim, status)
             entry.result = self._combine(entry.result, entry.liveness, is_final=True)
 
+    def abandon(self, entry: Entry, run: RunContext) -> None:
+        """Call `stop` for lack of time, but without the figures of an unfinished search."""
+        entry.partial = None
+        self.stop(entry, Status.TIME, run)
+
     def _add_search(self, entry: Entry, exploration: Exploration) -> None:
         if entry.is_open or exploration.answer is Answer.VIOLATED:
             entry.result = exploration

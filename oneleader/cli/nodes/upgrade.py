@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import json
+import math
 import shlex
 import signal
+import time
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import TypeVar
 
@@ -32,6 +35,7 @@ from oneleader.cli.output.console import (
 from oneleader.cli.output.saved_runs import save_mixed_run
 from oneleader.cli.shared.nodes_option import resolve_rows_for_both
 from oneleader.cli.shared.resume import open_run
+from oneleader.cli.shared.time_limit import format_continuation, get_default_seconds, is_plain
 from oneleader.modelcheck.base.budgets import CHECK_THRESHOLD_STATES
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
@@ -44,7 +48,7 @@ from oneleader.modelcheck.search.schedule.checks import Options
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.upgrades.as_json import upgrade_to_json
 from oneleader.modelcheck.upgrades.as_text import report
-from oneleader.modelcheck.upgrades.check import Upgrade, check_upgrade
+from oneleader.modelcheck.upgrades.check import Upgrade, check_smallest_first, check_upgrade
 from oneleader.modelcheck.upgrades.mixed_cluster import (
     MixedCluster,
     World,
@@ -62,12 +66,18 @@ from oneleader.spec.protocol import Protocol
 from oneleader.spec.typechecking.overrides import parse_faults, parse_network
 
 ResultT = TypeVar("ResultT")
+ARGUMENTS = ("old", "new", "begin", "back", "stop", "save")
+"""The fields of the options that leave the default time limit in place, apart from those about the output."""
 
 
 def run(request: UpgradeOptions) -> None:
     """Check the upgrade. Exit with status 1 if it is unsafe, and with 3 if that is unknown."""
     if request.seconds is not None and not request.seconds > 0:
         fail("--time: expected more than 0 seconds")
+    if request.total_seconds is not None and not request.total_seconds > 0:
+        fail("--total-time: expected more than 0 seconds")
+    default = get_default_seconds() if is_plain(request, ARGUMENTS) else math.inf
+    deadline = time.monotonic() + (request.total_seconds or default)
     if request.stop and request.prove:
         fail("--prove cannot be combined with --stop, because it applies only to rolling upgrades")
     old, new = read_checked(request.old), read_checked(request.new)
@@ -79,13 +89,15 @@ def run(request: UpgradeOptions) -> None:
             parse_initializers(request.begin, old, new),
         )
     with open_run(request, "upgrade", old.source.sha256, new.source.sha256) as context:
-        _check_upgrade(old, new, world, request, context)
+        _check_upgrade(old, new, world, request, context, deadline)
 
 
-def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeOptions, context: RunContext) -> None:
+def _check_upgrade(
+    old: Protocol, new: Protocol, world: World, request: UpgradeOptions, context: RunContext, deadline: float
+) -> None:
     names = choose_display_names(request.old, request.new)
     options = choose_search_options(world, context, request.resume, request.seconds or 0.0)
-    context = options.run
+    context, options = options.run, options.with_run(options.run.until(deadline))
     change = exit_if_incompatible(lambda: compare_for_upgrade(old, new, world.begun, talk=not request.stop))
     if request.back and not request.stop and find_constant_quorum(new) is not None:
         # The rollback would otherwise be refused only after the first search.
@@ -100,18 +112,19 @@ def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeO
                 exit_if_incompatible(lambda: build_mixed_cluster(old, new, world, saved)).protocol.source.text,
                 kinds.MIXED_SPEC,
             )
-        result = exit_if_incompatible(
-            lambda: check_upgrade(
-                old,
-                new,
-                world,
-                options,
-                back=request.back,
-                freely=request.back,
-                stop=request.stop,
-                on_scenario=context.report,
-            )
+        check = partial(
+            check_upgrade,
+            old,
+            new,
+            options=options,
+            back=request.back,
+            freely=request.back,
+            stop=request.stop,
+            on_scenario=context.report,
         )
+        result = exit_if_incompatible(lambda: check_smallest_first(check, (old, new), world, options.run))
+        is_out_of_time = result.answer is Answer.UNKNOWN and options.run.is_expired
+        continuation = _format_continuation(request) if is_out_of_time else ""
         result = replace(result, obstacle=obstacle)
         if request.prove and result.answer is Answer.HOLDS:
             context.keep("upgrade", "the upgrade is safe within the bounds, but it is not proved")
@@ -127,7 +140,9 @@ def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeO
         elif request.verbose:
             show_report(report(result, *names))
         else:
-            show_summary(result, names, _format_bundle_command(request))
+            show_summary(result, names, _format_bundle_command(request), continuation)
+    if continuation and (request.as_json or request.verbose):
+        print_note(f"the time was up; to continue from these results, run: {continuation}")
     if (
         result.violated_scenario is not None
         and result.violated_scenario.trace is not None
@@ -139,16 +154,26 @@ def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeO
     raise Exit(EXIT_STATUS[result.answer])
 
 
-def show_summary(result: Upgrade, names: tuple[str, str], command: str = "") -> None:
+def show_summary(result: Upgrade, names: tuple[str, str], command: str = "", continuation: str = "") -> None:
     """Print the short result, with the chart of a violation. `command` is suggested if the upgrade is safe."""
-    summary = summarize_upgrade(result, *names, command, measure_width())
+    summary = summarize_upgrade(result, *names, command, measure_width(), continuation)
     trace = None if result.violated_scenario is None else result.violated_scenario.trace
     show_context(summary.context, trace, cites_lines=False)
     print_verdict(summary.conclusion)
 
 
+def _list_begin_options(request: UpgradeOptions) -> list[str]:
+    return [word for value in request.begin for word in ("--begin", value)]
+
+
+def _format_continuation(request: UpgradeOptions) -> str:
+    flags = [*(() if request.back else ("--no-back",)), *(("--stop",) if request.stop else ())]
+    words = "upgrade", request.old, request.new, *flags, *_list_begin_options(request)
+    return format_continuation(words, request.jobs) if is_plain(request, ARGUMENTS) else ""
+
+
 def _format_bundle_command(request: UpgradeOptions) -> str:
-    begin = (word for value in request.begin for word in ("--begin", value))
+    begin = _list_begin_options(request)
     return shlex.join(
         ["oneleader", "bundle", str(request.new), "--upgrades", str(request.old), *begin, "--out", "dist"]
     )

@@ -65,6 +65,15 @@ class UpgradeOptions:
     seconds: Annotated[
         float | None, Option("Limit the time of each search.", ("--time",), metavar="SECONDS", shown="no limit")
     ] = None
+    total_seconds: Annotated[
+        float | None,
+        Option(
+            "Limit the time of all searches together. `inf` means no limit.",
+            ("--total-time",),
+            metavar="SECONDS",
+            shown="60, unless the variable CI is set or an option selects the work",
+        ),
+    ] = None
     save: Annotated[
         Path | None,
         Option(

@@ -29,6 +29,7 @@ from oneleader.cli.output.proof_progress import print_interim
 from oneleader.cli.reporting.build import EXIT_UNKNOWN, build_report
 from oneleader.cli.reporting.inputs import read_author_inputs, read_without_directory
 from oneleader.cli.shared.resume import open_run
+from oneleader.cli.shared.time_limit import get_default_seconds
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.explain.as_text import describe_announcement
 from oneleader.modelcheck.proof.prove import ProofOptions
@@ -98,7 +99,14 @@ def _write_report(
             ) as certify,
         ):
             built = build_report(
-                protocol, requested_parts, certify, context, given=request.given, author=author, on_result=on_result
+                protocol,
+                requested_parts,
+                certify,
+                context,
+                given=request.given,
+                author=author,
+                seconds=get_default_seconds() if request.resume is None else math.inf,
+                on_result=on_result,
             )
     except ConfigError as problem:
         fail(f"--config: {request.config}: {problem}")
@@ -112,6 +120,8 @@ def _write_report(
         with handle_output_errors():
             print_prose(load_wording().format(report.claims[0].text))
             print_prose(*summarize_report(report, measure_terminal(sys.stdout), is_for_author=True))
+            if report.unfinished:
+                print_prose("The checks did not finish within a minute. To let them finish, add --with checks.")
             if report.standing is ClaimStatus.CHECKED:
                 print_prose(f"To see why there is no proof, run: {_format_prove_command(request)}")
             next_step = f" A reviewer can verify it with: oneleader report --check {quote_path(out)}"

@@ -60,6 +60,9 @@ class StatedScope(Scope):
         is_conditional = not self.is_strict() and mentions_old_messages(self.stored.tolerance)
         return remove_loss(subject.row) if is_conditional and subject.protocol.network.is_growing_set else subject.row
 
+    def list_unfinished(self) -> tuple[str, ...]:
+        return self.stored.unfinished or ()
+
     def list_checks(self, protocol: Protocol) -> tuple[Check, ...]:
         if is_this_build(self.stored.made_by):
             return protocol.checks

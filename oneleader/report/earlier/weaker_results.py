@@ -15,6 +15,7 @@ from oneleader.build_id import is_this_build
 from oneleader.modelcheck.liveness.models.bounded_response_model import EXTRA_LINK_CAPACITY
 from oneleader.modelcheck.liveness.results import LivenessResult
 from oneleader.modelcheck.search.verdict import Answer, Exploration, PropertyResult, Result, Verdict
+from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
 from oneleader.report.earlier.lost_messages import remove_conditions
 from oneleader.report.evidence import Evidence
 from oneleader.report.model import (
@@ -97,11 +98,11 @@ def _restrict_verdict(verdict: Verdict, stored: CheckSection) -> Verdict:
 def _restrict_search(search: Exploration, stored: ExplorationRow) -> Exploration:
     if stored.answer != Answer.UNKNOWN.value:
         return search
-    # A report has figures only if the safety search finished.
+    # A report has figures only if the safety search finished. The quorums are compared before that starts.
     names = {
         entry.name
         for entry in search.properties
-        if entry.result in (Result.HOLDS, Result.TESTED)
+        if entry.result in (Result.HOLDS, Result.TESTED) and entry.name != QUORUMS_INTERSECT
         if not stored.figures or (entry.kind in LIVENESS_KIND_NAMES and not _is_decided(entry, stored))
     }
     return replace(

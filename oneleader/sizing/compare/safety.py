@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
+from itertools import count, takewhile
 
+from oneleader.modelcheck.analysis.lower_bounds import lower_bounds
 from oneleader.modelcheck.analysis.reductions import steps_commute
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.budgets import CHECK_THRESHOLD_STATES
@@ -67,8 +69,8 @@ def add_safety(
             break
         if searches[-1].answer is Answer.VIOLATED:
             return _report_violation(summary, searches[-1])
-        lower_bounds = ", ".join((describe_bounds(searches[0].model), *other_restrictions))
-        summary = replace(summary, safety=SafetyScope("" if lower == row else lower_bounds))
+        described = ", ".join((describe_bounds(searches[0].model), *other_restrictions))
+        summary = replace(summary, safety=SafetyScope("" if lower == row else described))
         if summary.safety == widest:
             break
     if summary.safety is not None:
@@ -156,12 +158,9 @@ def has_stored_check(protocol: Protocol, row: Row, jobs: int) -> bool:
 
 
 def _list_rising_rows(protocol: Protocol, row: Row) -> Iterator[Row]:
-    """Yield the row with its numbers capped at 1, 2 and so on. Constants keep their bounds, and so all their values."""
-    constants = {(kind.name, variable.name) for kind in protocol.kinds for variable in kind.variables if variable.given}
-    counters = [bound for bound in row.bounds if (bound.kind, bound.variable) not in constants]
-    for cap in range(1, max((bound.limit for bound in counters), default=0)):
-        bounds = (replace(bound, limit=min(bound.limit, cap)) if bound in counters else bound for bound in row.bounds)
-        yield replace(row, bounds=tuple(bounds))
+    """Yield the row with its numbers capped at 1, 2 and so on."""
+    lowered = (lower_bounds(protocol, row, limit) for limit in count(1))
+    yield from takewhile(lambda lower: lower != row, lowered)
     yield row
 
 

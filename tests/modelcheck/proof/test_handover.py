@@ -18,7 +18,7 @@ import pytest
 from oneleader import api
 from oneleader.api import proving
 from oneleader.cli.proving import prove as command
-from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.base import budgets, cpu_budget
 from oneleader.modelcheck.base.jobs import Mailbox
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.scheduler import Reason
@@ -70,9 +70,9 @@ def _skip_slow_work(monkeypatch, tmp_path, without_learned_clauses):
     monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path / "cache"))
     monkeypatch.setattr(refutation, "seek_violation", lambda *_: None)
     monkeypatch.setattr(explanations, "EXPLANATIONS", explanations.EXPLANATIONS[-1:])
-    monkeypatch.setattr(diagnosis, "CLAUSE_SECONDS", 3600.0)
+    monkeypatch.setattr(budgets, "EXPLANATION_SECONDS", 3600.0)
     monkeypatch.setattr(handover, "INLINE_TIME_SHARE", 10.0)
-    for name in ("EXAMINATION", "SHOW_AFTER", "SHOW_AFTER_FAILURE"):
+    for name in ("SHOW_AFTER", "SHOW_AFTER_FAILURE"):
         monkeypatch.setattr(handover, f"{name}_SECONDS", math.inf)
     monkeypatch.setattr(budgets, "QUICK_FAILURE_SECONDS", math.inf)
 
@@ -330,3 +330,23 @@ def test_only_a_slow_failure_is_examined(seconds, expected, monkeypatch, tmp_pat
     monkeypatch.setattr(driver, "_examine", lambda *_: events.append("examined"))
     replace_search(monkeypatch, RELAY, lambda _: None)
     assert (run_prove(tmp_path, RELAY, "--sizes", "1", "--jobs", "1").returncode, events) == (3, expected)
+
+
+def test_explanations_share_one_allowance(monkeypatch):
+    def spend(seconds):
+        def explain(result, _options, run, *_):
+            granted.append(run.cpu_seconds_left)
+            clock[0] += seconds
+            return None if seconds else result
+
+        return explain
+
+    granted, clock = [], [0.0]
+    monkeypatch.setattr(budgets, "EXPLANATION_SECONDS", 16.0)
+    monkeypatch.setattr(cpu_budget, "MEASURE_INTERVAL_SECONDS", 0.0)
+    monkeypatch.setattr(cpu_budget, "time", SimpleNamespace(monotonic=lambda: 0.0, process_time=lambda: clock[0]))
+    monkeypatch.setattr(driver, "suggest_clauses", spend(6))
+    monkeypatch.setattr(driver, "prove_other_properties", spend(0))
+    replace_search(monkeypatch, RELAY, lambda _: None)
+    assert api.prove(api.parse(RELAY), sizes=[1]).answer == "unknown"
+    assert granted == [8, 10]

@@ -7,7 +7,7 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof import induction, other_properties
+from oneleader.modelcheck.proof import induction
 from oneleader.modelcheck.proof.explain import explanations
 from oneleader.modelcheck.proof.explain.as_text import describe_proof
 from oneleader.modelcheck.proof.prove import ProofOptions, prove, prove_or_refute
@@ -80,7 +80,7 @@ safety few_terms "false, but only beyond every search for a counterexample":
 def test_unprovable_property_does_not_withhold_the_others(monkeypatch) -> None:
     monkeypatch.setattr(induction, "plan_searches", lambda *given: plan_searches(*given)[:1])
     monkeypatch.setattr(explanations, "EXPLANATIONS", explanations.EXPLANATIONS[-1:])
-    monkeypatch.setattr(other_properties, "OTHER_PROPERTIES_SECONDS", 3600.0)
+    monkeypatch.setattr("oneleader.modelcheck.base.budgets.EXPLANATION_SECONDS", 3600.0)
     text = Path(__file__).with_name("idioms").joinpath("rounds/vote_terms.elect").read_text(encoding="utf-8")
     protocol = check(Source("late_bug", text.replace("\nleader if", f"{LATE_BUG}\nleader if")))[0]
     task = ProofTask(protocol, protocol, ProofOptions((3,), search_seconds=3600.0), use_stored=False)

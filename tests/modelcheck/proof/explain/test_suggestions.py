@@ -36,7 +36,7 @@ check small: 2 nodes
 @pytest.fixture(autouse=True)
 def without_time_limits(monkeypatch):
     monkeypatch.setattr(suggestions, "SUGGESTION_CHECK_SECONDS", 600.0)
-    monkeypatch.setattr(suggestions, "SUGGESTION_SECONDS", 600.0)
+    monkeypatch.setattr("oneleader.modelcheck.base.budgets.EXPLANATION_SECONDS", 600.0)
     monkeypatch.setattr("oneleader.modelcheck.proof.explain.explanations.EXPLANATIONS", EXPLANATIONS[-1:])
 
 

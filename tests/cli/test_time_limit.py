@@ -1,15 +1,21 @@
-"""The default time limit of `check`, and what a command that reaches it shows and keeps."""
+"""The default time limit of `check`, `upgrade` and `report`, and what they show and keep."""
 
 import json
 import math
 import shlex
 import time
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
 
 from oneleader.cli.checking import check
+from oneleader.cli.nodes import upgrade
+from oneleader.cli.reporting import build, report
 from oneleader.modelcheck.search.schedule import attempts
+from oneleader.report.checker import Checker
+from oneleader.report.time_limit import TimeLimit
+from oneleader.report.verify import parse_report
 from tests.cli.elections import SOUND
 from tests.compiler import needs_compiler
 from tests.support.commands import run_cli
@@ -87,4 +93,56 @@ def test_json_has_the_usual_answers_and_leaves_the_command_to_standard_error(sta
     result = run_cli("check", "my.elect", "--jobs", "1", "--json")
     assert result.returncode == 3
     assert [verdict["answer"] for verdict in json.loads(result.stdout)] == ["holds within bounds", "unknown"]
+    rows = json.loads(result.stdout)[-1]["table"]
+    assert {cell["mark"] for row in rows for cell in row["cells"] if cell["sizes"] == {"node": 4}} == {"unknown"}
     assert "oneleader check my.elect --jobs 1 --total-time inf" in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("options", "seconds"), [("", 60), ("--no-back", 60), ("--nodes 3", math.inf), ("--total-time 5", 5)]
+)
+def test_limit_of_an_upgrade(options, seconds, stages, monkeypatch):
+    limits = []
+    monkeypatch.setattr(upgrade, "_check_upgrade", lambda *arguments: limits.append(arguments[-1] - stages.now))
+    run_cli("upgrade", "my.elect", "my.elect", *options.split())
+    assert limits == pytest.approx([seconds])
+
+
+@pytest.mark.usefixtures("reused_results")
+def test_unfinished_upgrade_shows_the_lowest_bounds(stages):
+    Path("my.elect").write_text(SPEC.replace("2, 3 nodes, term <= 1", "2 nodes, term <= 2"))
+    stages.slow = lambda *stage: stage == stages[0] and stages.count(stage) == first
+    first = math.inf
+    assert run_cli("upgrade", "my.elect", "my.elect", "--within", "2 nodes, term <= 1", "--jobs", "1").returncode == 0
+    first = 2 * stages.count(stages[0]) + 1
+    result = run_cli("upgrade", "my.elect", "my.elect", "--jobs", "1")
+    assert result.returncode == 3
+    assert "rollback, within the bounds term <= 1; the time was up" in result.stdout.splitlines()[-1]
+    command = " ".join(result.stdout.split()).partition("`oneleader ")[2].partition("`")[0]
+    assert run_cli(*shlex.split(command)).returncode == 0
+
+
+@pytest.mark.parametrize("slow", ["3 nodes", "4 nodes: elects"])
+def test_reader_confirms_a_report_whose_checks_ran_out_of_time(slow, stages, monkeypatch):
+    def try_stage(limit, attempt, task, claim, options, original=TimeLimit._try):
+        def delay(limited):
+            stages.now += 3600 * (is_author and stages[-1][1] == slow)
+            return attempt(limited)
+
+        return original(limit, delay, task, claim, options)
+
+    def write(*options):
+        status = run_cli("report", "my.elect", "--out", "my.html", "--jobs", "1", *options).returncode
+        return status, bool(parse_report(Path("my.html").read_text()).report.unfinished)
+
+    is_author = True
+    monkeypatch.setattr(TimeLimit, "_try", try_stage)
+    monkeypatch.setattr(report, "start_certificate", lambda *_: nullcontext(lambda *_: None))
+    monkeypatch.setattr(build, "try_generate_node", lambda *_: "that takes long")
+    monkeypatch.setattr(Checker, "seek_violation", lambda _: None)
+    monkeypatch.setattr("oneleader.report.build.evaluate_crashes", lambda *_, **__: {})
+    assert write("--with", "checks") == (0, False)
+    assert write() == (3, True)
+    is_author = False
+    result = run_cli("report", "--check", "my.html", "--jobs", "1")
+    assert result.returncode == 0, result.stdout
