@@ -102,6 +102,7 @@ class LeaderAnnouncer:
             and now - since >= NO_LEADER_WARNING_SECONDS
             and now - self._warned_at >= 6 * NO_LEADER_WARNING_SECONDS
             and self.explain_uncertainty() is None
+            and not self._replica.is_suspended  # Whatever has suspended it logs the reason.
         ):
             self._warned_at = now
             log.warning(

@@ -62,11 +62,18 @@ def receive(census: Census, peer: Name, report: Report, fresh_nonce: int) -> Cen
     return census
 
 
-def conclude(census: Census, peers: Collection[Name], me: Name, birth: int, floor: int) -> Founding | None:
-    """Return the founding if all `peers` were empty at one instant, otherwise None."""
+def conclude(
+    census: Census, peers: Collection[Name], me: Name, birth: int, *, follows_clock: bool = False
+) -> Founding | None:
+    """Return the founding if all `peers` were empty at one instant, otherwise None.
+
+    With `follows_clock`, its floor is the latest birth in microseconds. Several nodes can conclude at once, and they
+    must start in the same term: a candidate might never catch up with a term that is thousands ahead of its own.
+    """
     if not census.empty.issuperset(peers):
         return None
-    return Founding(((me, birth), *((peer, census.births[peer]) for peer in peers)), floor)
+    births = {me: birth} | {peer: census.births[peer] for peer in peers}
+    return Founding(tuple(births.items()), max(births.values()) // 1000 if follows_clock else 0)
 
 
 def find_own_founding(report: Report, me: Name, birth: int) -> Founding | None:

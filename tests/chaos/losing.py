@@ -22,7 +22,6 @@ MIN_BACKUP_AGE_SECONDS = 10.0
 class Losing(World):
     """No more nodes lack their state at once than the others can take back."""
 
-    bootstrap = "all"
     backups: dict[int, tuple[float, bytes, bytes]] = field(default_factory=dict)
     recovering: dict[int, int] = field(default_factory=dict)
     """The nodes that have not rejoined yet, each with the length of its log when it lost its state."""

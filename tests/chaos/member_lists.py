@@ -17,7 +17,6 @@ class Mistake:
     """A node's wrong configuration, which lists the first `size` hosts, and the time at which it is corrected."""
 
     size: int
-    bootstrap: str
     state: Path
     ends_at: float
 
@@ -49,7 +48,7 @@ class MisconfiguredCluster(Losing):
     def configuration(self, node: int) -> Path:
         if (mistake := self.mistakes.get(node)) is None:
             return super().configuration(node)
-        return self.configure(node, self.list_members(node, mistake.size), bootstrap=mistake.bootstrap)
+        return self.configure(node, self.list_members(node, mistake.size))
 
     def may_lose_state(self, node: int) -> bool:
         return node not in self.mistakes and super().may_lose_state(node)
@@ -80,7 +79,7 @@ class MisconfiguredCluster(Losing):
         state = self.folder / "mistaken" / f"{self._mistake_count}.db"
         state.parent.mkdir(exist_ok=True)
         ends_at = time.monotonic() + self.random.uniform(0.0, MAX_MISTAKE_SECONDS)
-        self.mistakes[node] = Mistake(size, self.random.choice(("quorum", "all")), state, ends_at)
+        self.mistakes[node] = Mistake(size, state, ends_at)
         return await self.start(node)
 
     async def _correct(self, node: int) -> None:

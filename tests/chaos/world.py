@@ -68,7 +68,6 @@ class World:
     settling_seconds: list[float] = field(default_factory=list)
     """The time from each complete repair until a leader wrote and all nodes were ready, including their start."""
     syncs: Syncs = field(init=False)
-    bootstrap = "quorum"
     settles_often = True
 
     def __post_init__(self) -> None:
@@ -152,15 +151,13 @@ class World:
         return True
 
     def configuration(self, node: int) -> Path:
-        return self.configure(node, self.list_members(node, self.count), bootstrap=self.bootstrap)
+        return self.configure(node, self.list_members(node, self.count))
 
     def list_members(self, node: int, size: int) -> dict[str, str]:
         """Return the names of the first `size` nodes, with the addresses at which `node` reaches them."""
         return {self.name(other): address for other, address in enumerate(self.network.addresses(node)[:size])}
 
-    def configure(
-        self, node: int, members: Mapping[str, str], founders: Sequence[str] = (), bootstrap: str = "quorum"
-    ) -> Path:
+    def configure(self, node: int, members: Mapping[str, str], founders: Sequence[str] = ()) -> Path:
         path = self.folder / f"{self.name(node)}.toml"
         trace = "" if self.disks.pipes else f'trace = "{self.trace(node)}"\n'
         founded = f"founders = {json.dumps(founders)}\n" if founders else ""
@@ -169,7 +166,7 @@ class World:
         draft = path.with_suffix(".draft")
         draft.write_text(
             f'cluster = "chaos"\nnode = "{self.name(node)}"\nstate = "{self.state(node)}"\ninsecure = true\n'
-            f'bootstrap = "{bootstrap}"\n'
+            'bootstrap = "all"\ntokens-above = 0\n'
             f'{trace}{founded}[members]\n{listed}[timers]\nelection = "{election}"\nheartbeat = "{heartbeat}"\n',
             encoding="utf-8",
         )

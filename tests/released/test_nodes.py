@@ -72,7 +72,7 @@ def test_service_resumes_with_regenerated_package(tmp_path: Path) -> None:
     roster, worker = free_ports(2)
     for name in ("roster1", "worker1"):
         (tmp_path / f"{name}.toml").write_text(
-            f'cluster = "rota"\nnode = "{name}"\nstate = "{{node}}.state"\n\n[members]\n'
+            f'cluster = "rota"\nnode = "{name}"\nstate = "{{node}}.state"\nexclusive = false\n\n[members]\n'
             f'roster1 = "127.0.0.1:{roster}"\nworker1 = "127.0.0.1:{worker}"\n',
             encoding="utf-8",
         )

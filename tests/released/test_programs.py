@@ -1,5 +1,6 @@
 """The specs and stored files of every release still work, and nodes of the previous one run beside today's."""
 
+import itertools
 import json
 import os
 import shutil
@@ -14,7 +15,17 @@ from oneleader.spec.typechecking.typecheck import load
 from tests.cli.nodes.nodes_support import PATIENCE
 from tests.paths import ROOT
 from tests.released.nodes import cluster, previous_package
-from tests.released.places import PREVIOUS, RELEASES, V0_3_0, V0_6_0, V0_7_0, V0_8_0, V0_9_0, locate_nodes
+from tests.released.places import (
+    PREVIOUS,
+    RELEASES,
+    V0_3_0,
+    V0_6_0,
+    V0_7_0,
+    V0_8_0,
+    V0_9_0,
+    locate_nodes,
+    make_environment,
+)
 from tests.released.questions import keys_of, names_of_metrics, told
 from tests.released.today import answer
 from tests.support.ports import free_ports
@@ -195,3 +206,31 @@ def test_previous_release_upgrades_node_by_node_and_rolls_back(protocol, current
     assert {name: metrics.get(name) for name in expected["/metrics"]} == expected["/metrics"]
     status, output = answer("validate-trace", protocol, *map(str, traces))
     assert status == 0, output
+
+
+def test_register_keeps_its_value_while_it_upgrades_node_by_node_and_rolls_back(current_package, tmp_path):
+    """The previous release founds the cluster with its own defaults, and a write follows each restart."""
+    old, new = previous_package("production_register"), current_package("production_register")
+
+    def run(*arguments):
+        package, path = nodes.packages[leader := nodes.leader()]
+        command = [sys.executable, "-m", package, arguments[0], f"{leader}.toml", "--node", leader, *arguments[1:]]
+        return subprocess.run(command, cwd=tmp_path, env=make_environment(path), capture_output=True, check=False)
+
+    def read():
+        # A slow disk can depose the leader between two commands, which is status 4.
+        return eventually(lambda: (done := run("read", "--json")).returncode == 0 and json.loads(done.stdout))
+
+    def write(value):
+        eventually(lambda: run("write", "--token", str(read()["token"]), str(value)).returncode == 0)
+
+    with cluster(tmp_path, [old] * 3, PREVIOUS / "production" / "cluster.toml") as nodes:
+        write(42)
+        tokens = []
+        for value, (package, name) in enumerate(itertools.product((new, old), nodes.packages), 42):
+            nodes.restart(name, package)
+            entry = read()
+            assert entry["value"] == value
+            tokens.append(entry["token"])
+            write(value + 1)
+    assert tokens == sorted(tokens) and tokens[-1] < 1000

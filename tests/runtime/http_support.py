@@ -11,6 +11,7 @@ from oneleader.generated.raft.node import PROCESS
 from oneleader.runtime.config import Config, settings_of
 from oneleader.runtime.node import Node, open_node
 from oneleader.runtime.transport.addresses import Address
+from tests.support.founding import found
 
 ANYWHERE = Address("127.0.0.1", 0)
 
@@ -36,9 +37,10 @@ def alone(folder: Path, look: Callable[[Node], Awaitable[None]]) -> None:
         held.bind(("127.0.0.1", 0))
         members = {"node1": "127.0.0.1:0"} | {f"node{n}": f"127.0.0.{n}:{held.getsockname()[1]}" for n in (2, 3)}
         config = Config(cluster="test", node="node1", members=members, state=str(folder / "state"))
+        settings = found(settings_of(config, {"node": PROCESS}), PROCESS)
 
         async def main() -> None:
-            async with asyncio.timeout(20), open_node(settings_of(config, {"node": PROCESS}), PROCESS) as node:
+            async with asyncio.timeout(20), open_node(settings, PROCESS) as node:
                 await look(node)
 
         asyncio.run(main())

@@ -10,6 +10,7 @@ from pathlib import Path
 from oneleader.generated.raft.node import PROCESS
 from oneleader.runtime.config import Config, Settings, settings_of
 from oneleader.runtime.node import Node, open_node
+from tests.support.founding import found
 
 SECONDS = 20.0
 """For anything that has to happen at all."""
@@ -30,6 +31,11 @@ def settings(folder: Path, ports: list[int], number: int, timers: dict[str, str]
     return settings_of(config, {"node": PROCESS})
 
 
+def founded(folder: Path, ports: list[int], number: int, timers: dict[str, str]) -> Settings:
+    """Return the settings of a node that need not wait for the other members."""
+    return found(settings(folder, ports, number, timers), PROCESS)
+
+
 class Cluster:
     """Three nodes, each of which can be closed by itself."""
 
@@ -41,7 +47,7 @@ class Cluster:
     async def open(self, number: int) -> Node:
         stack = self.stacks[number] = contextlib.AsyncExitStack()
         node = await stack.enter_async_context(
-            open_node(settings(self.folder, self.ports, number, self.timers), PROCESS)
+            open_node(founded(self.folder, self.ports, number, self.timers), PROCESS)
         )
         self.nodes[number] = node
         return node

@@ -19,6 +19,7 @@ from oneleader import AsyncElection, Node
 from oneleader.runtime.base import task_supervisor
 from oneleader.runtime.http import _check_health
 from oneleader.runtime.transport.dialling import Dialler
+from tests.paths import ROOT
 from tests.runtime.cluster.runbook_support import follow, wait_for
 from tests.support.idle_clock import run_on_idle_clock
 from tests.support.ports import free_ports
@@ -28,6 +29,7 @@ pytestmark = pytest.mark.slow
 FORK_AND_EXIT = """
 import asyncio, contextlib, os, socket, sys, threading
 from oneleader import AsyncElection
+from tests.support.founding import found_members
 
 def list_sockets():
     found = set()
@@ -40,6 +42,7 @@ def list_sockets():
 async def main(first, second, http):
     members = {"node1": f"127.0.0.1:{first}", "node2": f"127.0.0.1:{second}", "node3": "hangs.test:1"}
     config = {"cluster": "c", "state": os.path.abspath("{node}.state"), "members": members}
+    found_members(config, AsyncElection.processes, "node1", "node2")
     client = socket.socket()
     own = list_sockets()
     async with AsyncElection(config | {"http": f"127.0.0.1:{http}"}, node="node1") as one:
@@ -65,7 +68,11 @@ def configure(directory, port):
 
 def test_forked_child_has_no_socket_of_a_node_and_a_hanging_lookup_does_not_delay_the_exit(tmp_path):
     subprocess.run(
-        [sys.executable, "-c", FORK_AND_EXIT, *map(str, free_ports(3))], cwd=tmp_path, check=True, timeout=120
+        [sys.executable, "-c", FORK_AND_EXIT, *map(str, free_ports(3))],
+        cwd=tmp_path,
+        env=os.environ | {"PYTHONPATH": str(ROOT)},
+        check=True,
+        timeout=120,
     )
 
 

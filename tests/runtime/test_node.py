@@ -19,7 +19,7 @@ from oneleader.runtime.steps import Step
 from oneleader.runtime.storage import StorageError, StorageInUseError
 from oneleader.runtime.term import Term
 from oneleader.runtime.transport.tcp import TcpTransport
-from tests.runtime.node_support import LONG, SHORT, cluster_of_three, settings
+from tests.runtime.node_support import LONG, SHORT, cluster_of_three, founded, settings
 from tests.support.idle_clock import run_on_idle_clock
 
 pytestmark = pytest.mark.slow
@@ -163,7 +163,7 @@ def test_transfer_retries_until_spec_allows_it(tmp_path: Path, ports: list[int])
 
     async def main() -> None:
         process = replace(PROCESS, inputs={"transfer": hands_over}, arguments={"transfer": (("node",),)})
-        async with open_node(settings(tmp_path, ports, 1, SHORT), process) as node:
+        async with open_node(founded(tmp_path, ports, 1, SHORT), process) as node:
             node.replica._token = 3
             node.token = lambda: node.replica.token  # type: ignore[method-assign]
             async with Term(node):

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from oneleader.codegen.python.package import generate_package
+from oneleader.codegen.python.template_values import RuntimeSupport
 from oneleader.spec.analysis.upgrade import compare_for_upgrade
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.typecheck import load
@@ -41,7 +42,9 @@ class Nodes:
         self.addresses = {n: f"127.0.0.1:{ports[n - 1]}" for n in range(1, self.size + 1)}
         known = range(1, (self.founders or self.size) + 1)
         trace = f'trace = "{self.folder}/{{node}}.ndjson"\n'
-        more = f"founders = {json.dumps([f'node{n}' for n in known])}\n{trace}" if self.founders else ""
+        more = (
+            f"founders = {json.dumps([f'node{n}' for n in known])}\nbootstrap = 'all'\n{trace}" if self.founders else ""
+        )
         self.http = {n: ports[self.size + n - 1] for n in range(1, self.size + 1)}
         for number, port in self.http.items():
             members = "".join(f'node{n} = "{self.addresses[n]}"\n' for n in sorted({*known, number}))
@@ -113,6 +116,8 @@ def package_in_place_of(folder: Path, name: str, old: Path, new: str) -> str:
     is not checked."""
     before, after = load(old)[0], load(list_builtin_specs()[new])[0]
     (folder / name).mkdir()
-    for module in generate_package(after, follows=(compare_for_upgrade(before, after), True)):
+    for module in generate_package(
+        after, follows=(compare_for_upgrade(before, after), True), support=RuntimeSupport("")
+    ):
         (folder / name / module.name).write_text(module.text, encoding="utf-8")
     return name

@@ -56,7 +56,8 @@ def write_package(spec: Path, directory: Path, support: RuntimeSupport | None = 
 def make_config(directory, size=3, **settings):
     members = {name: f"127.0.0.1:{port}" for name, port in zip(NAMES, free_ports(size), strict=False)}
     given = {"weight": dict.fromkeys(members, 1)}
-    return {"cluster": "test", "state": f"{directory}/{{node}}.state", "members": members, "given": given, **settings}
+    config = {"cluster": "test", "state": f"{directory}/{{node}}.state", "members": members, "given": given}
+    return config | {"bootstrap": "all", **settings}
 
 
 @contextlib.asynccontextmanager

@@ -27,7 +27,7 @@ def checked(folder: Path, tls: TlsFiles | None = None, **changed: str) -> list[F
 
 
 def test_config_check_lists_valid_settings(tmp_path: Path) -> None:
-    new = f"state: {tmp_path}/state; no state yet: the node starts as a new one, or rejoins if it has run before"
+    new = f"state: {tmp_path}/state; no state yet: a new cluster waits for all members and for `init`"
     more = {"trace": str(tmp_path / "trace"), "http": "127.0.0.1:8001", "locks": "127.0.0.1:8101"}
     assert checked(tmp_path, **more) == [
         Finding(new),

@@ -11,7 +11,7 @@ from tests.support.waiting import eventually_async
 
 
 class ElectionWithoutRejoining(AsyncElection):
-    processes: ClassVar = {"node": replace(PROCESS, rejoining=None)}
+    processes: ClassVar = {"node": replace(PROCESS, rejoining=None, shifts_terms=False)}
 
 
 def use_host_names(cluster):

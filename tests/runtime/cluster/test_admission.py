@@ -1,13 +1,20 @@
-"""Real nodes with `bootstrap = "all"` or `tokens-above = "clock"`."""
+"""Real nodes that start with empty states."""
 
 import asyncio
 import time
+from pathlib import Path
 
+import msgspec
 import pytest
 
 from oneleader import AsyncElection
+from oneleader.generated.production.node import PROCESS
 from oneleader.runtime.cluster import admission
 from oneleader.runtime.config import ConfigError, load_settings
+from oneleader.runtime.lifecycle.state_file import open_state
+from oneleader.runtime.process import Name
+from oneleader.runtime.rejoin import bootstrap, peer_registry
+from oneleader.runtime.storage import ForeignStateError
 from tests.runtime.cluster.admission_support import (
     ElectionWithoutRejoining,
     wait_for_dials,
@@ -28,7 +35,7 @@ async def wait_until_only_missing(node, name):
 
 def test_cluster_is_founded_only_with_all_members(tmp_path):
     async def main():
-        async with open_cluster(tmp_path, bootstrap="all") as cluster:
+        async with open_cluster(tmp_path) as cluster:
             await asyncio.gather(cluster.start("node1"), cluster.start("node2"))
             for node in cluster.nodes.values():
                 await wait_until_only_missing(node, "node3")
@@ -51,7 +58,7 @@ def test_cluster_is_founded_only_with_all_members(tmp_path):
 
 def test_two_emptied_nodes_elect_nobody_while_the_survivor_is_away(tmp_path):
     async def main():
-        async with open_cluster(tmp_path, bootstrap="all") as cluster:
+        async with open_cluster(tmp_path) as cluster:
             await cluster.start_all()
             await wait_until_all_follow(cluster)
             await cluster.stop("node1")
@@ -70,7 +77,7 @@ def test_two_emptied_nodes_elect_nobody_while_the_survivor_is_away(tmp_path):
 
 def test_emptied_node_waits_for_its_peers_and_then_rejoins(tmp_path):
     async def main():
-        async with open_cluster(tmp_path, bootstrap="all") as cluster:
+        async with open_cluster(tmp_path) as cluster:
             await cluster.start_all()
             _, token = await wait_until_all_follow(cluster)
             for name in cluster.names:
@@ -89,10 +96,12 @@ def test_emptied_node_waits_for_its_peers_and_then_rejoins(tmp_path):
 def test_node_that_no_peer_remembers_rejoins_a_running_cluster(tmp_path):
     async def main():
         async with open_cluster(tmp_path) as cluster:
+            cluster.found("node1", "node2")
             await asyncio.gather(cluster.start("node1"), cluster.start("node2"))
             await wait_until_all_follow(cluster)
-            node = (await cluster.start("node3", bootstrap="all")).node
+            node = (await cluster.start("node3")).node
             await eventually_async(lambda: node.rejoiner.completed)
+            assert (await wait_until_all_follow(cluster))[1] < 1000
 
     asyncio.run(main())
 
@@ -120,24 +129,58 @@ def test_nodes_that_missed_the_founding_learn_that_they_are_founders(election_cl
     asyncio.run(main())
 
 
-def test_setting_can_be_added_to_a_running_cluster_with_a_member_down(tmp_path):
+@pytest.mark.parametrize("mode", ["quorum", "all", "command"])
+def test_setting_has_no_effect_on_a_running_cluster_with_a_member_down(mode, tmp_path):
     async def main():
         async with open_cluster(tmp_path) as cluster:
+            cluster.found()
             await cluster.start_all()
             _, token = await wait_until_all_follow(cluster)
             for name in cluster.names:
                 await cluster.stop(name)
-            cluster.config |= {"bootstrap": "all", **CLOCK}
+            cluster.config |= {"bootstrap": mode, **CLOCK}
             await asyncio.gather(cluster.start("node1"), cluster.start("node2"))
             assert (await cluster.wait_for_leader(above=token))[1] < 1000
 
     asyncio.run(main())
 
 
-@pytest.mark.parametrize(("count", "mode"), [(3, "all"), (3, "quorum"), (1, "all")])
-def test_tokens_from_the_clock_keep_rising_after_all_disks_are_lost(count, mode, tmp_path):
+def test_empty_node_refuses_to_trust_a_quorum(tmp_path):
     async def main():
-        async with open_cluster(tmp_path, count, bootstrap=mode, **CLOCK) as cluster:
+        async with open_cluster(tmp_path, bootstrap="quorum") as cluster:
+            with pytest.raises(ForeignStateError, match="quorum"):
+                await cluster.start("node1")
+
+    asyncio.run(main())
+    assert not any(tmp_path.glob("*.state"))
+
+
+@pytest.mark.parametrize("has_met_a_peer", [True, False])
+def test_follower_of_an_earlier_release_that_never_wrote_is_a_founder(has_met_a_peer, tmp_path, monkeypatch):
+    async def main():
+        async with open_cluster(tmp_path, election_class=ElectionWithoutRejoining) as cluster:
+            settings = load_settings(cluster.config, ElectionWithoutRejoining.processes, "node3")
+            states = peer_registry.States(1, (("node", 0, 1),) * has_met_a_peer)
+            with monkeypatch.context() as patch:
+                patch.setattr(admission, "create_initial_fields", dict)
+                with open_state(settings, PROCESS, Path(settings.config.state)) as storage:
+                    storage.store({peer_registry.ROW: msgspec.msgpack.encode(states)})
+            node = (await cluster.start("node3")).node
+            assert node.replica.is_suspended != has_met_a_peer
+            if not has_met_a_peer:  # The peers that it meets while it waits do not count.
+                cluster.found("node1", "node2")
+                await asyncio.gather(cluster.start("node1"), cluster.start("node2"))
+                await eventually_async(lambda: node.admission._registry.known)
+                await cluster.stop("node3")
+                assert (await cluster.start("node3")).node.replica.is_suspended
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("count", [3, 1])
+def test_tokens_from_the_clock_keep_rising_after_all_disks_are_lost(count, tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, count) as cluster:
             for _ in range(2):
                 started_at = time.time_ns() // 1000
                 await cluster.start_all()
@@ -148,11 +191,18 @@ def test_tokens_from_the_clock_keep_rising_after_all_disks_are_lost(count, mode,
     asyncio.run(main())
 
 
+def test_founders_that_conclude_at_once_start_in_the_same_term():
+    births = {Name("node", number): 5_000_000 + 1_000_000 * number for number in range(3)}
+    census = bootstrap.Census(1, births, frozenset(births))
+    foundings = [bootstrap.conclude(census, births.keys() - {me}, me, births[me], follows_clock=True) for me in births]
+    assert [founding.floor for founding in foundings] == [7000] * 3
+
+
 def test_cluster_is_founded_again_when_the_last_state_is_lost_while_the_others_rejoin(tmp_path):
     """This is how pods with `emptyDir` are replaced if they are all deleted at once."""
 
     async def main():
-        async with open_cluster(tmp_path, bootstrap="all", **CLOCK) as cluster:
+        async with open_cluster(tmp_path) as cluster:
             await cluster.start_all()
             _, token = await wait_until_all_follow(cluster)
             await wipe(cluster, tmp_path, "node1", "node2")
@@ -173,7 +223,7 @@ def test_cluster_is_founded_again_when_the_last_state_is_lost_while_the_others_r
 
 def test_rejoining_does_not_move_the_term_to_the_clock(tmp_path):
     async def main():
-        async with open_cluster(tmp_path, bootstrap="all", **CLOCK) as cluster:
+        async with open_cluster(tmp_path) as cluster:
             await cluster.start_all()
             _, token = await wait_until_all_follow(cluster)
             await wipe(cluster, tmp_path, "node1")
@@ -187,8 +237,8 @@ def test_rejoining_does_not_move_the_term_to_the_clock(tmp_path):
 @pytest.mark.parametrize(
     ("settings", "message"),
     [
-        ({"bootstrap": 3}, 'expected "quorum", "all" or "command"'),
-        ({"bootstrap": "every"}, 'expected "quorum", "all" or "command"'),
+        ({"bootstrap": 3}, 'expected "all" or "command"'),
+        ({"bootstrap": "every"}, 'expected "all" or "command"'),
         ({"tokens-above": "now"}, 'or "clock"'),
         ({**CLOCK, "locks": "127.0.0.1:9"}, "a node that grants `locks`"),
         ({"bootstrap": "all", "coordination": "etcd://127.0.0.1:2379/a"}, "^bootstrap: "),

@@ -32,7 +32,7 @@ def test_new_members_stay_out_even_after_the_member_that_refused_them_is_down(ha
             await asyncio.gather(*map(cluster.start, added))
             for name in added:
                 await wait_for_failure(cluster.nodes[name], f"until {first} accepts it")
-                assert "`tokens-above`" in cluster.nodes[name].status().failure
+                assert "Change the number of nodes" in cluster.nodes[name].status().failure
             assert cluster.nodes[first].status().failure is None
             await cluster.stop(first)
             for name in added:
@@ -55,6 +55,7 @@ def test_cluster_that_was_founded_in_a_members_absence_yields_to_it(has_host_nam
             await cluster.start(first, members=list_first(cluster, 1))
             await cluster.wait_for_leader()
             await cluster.stop(first)
+            cluster.found(*added)  # Before 0.10.0, a quorum could do that.
             await asyncio.gather(*map(cluster.start, added))
             await wait_until_all_follow(cluster)
             await cluster.start(first, members=list_first(cluster, 1))
@@ -135,6 +136,7 @@ def test_running_cluster_ignores_a_misconfigured_member_that_it_has_never_met(tm
     async def main():
         async with open_cluster(tmp_path, 5) as cluster:
             three = list_first(cluster, 3)
+            cluster.found("node1", "node2", members=three)
             await asyncio.gather(*(cluster.start(name, members=three) for name in ("node1", "node2")))
             await wait_until_all_follow(cluster)
             await wait_for_failure((await cluster.start("node3")).node, "lists 5 nodes")
@@ -155,6 +157,7 @@ def test_empty_nodes_stay_out_only_while_a_member_with_another_spec_is_running(t
             for name in ("node1", "node2"):
                 await wait_for_failure(cluster.nodes[name], "node3 may hold the cluster's state")
             await cluster.stop("node3")
+            await cluster.start("node3")
             await cluster.wait_for_leader()
 
     asyncio.run(main())
@@ -163,6 +166,7 @@ def test_empty_nodes_stay_out_only_while_a_member_with_another_spec_is_running(t
 def test_node_that_reaches_itself_at_a_members_address_takes_part(tmp_path):
     async def main():
         async with open_cluster(tmp_path) as cluster:
+            cluster.found()
             members = cluster.config["members"]
             stale = {**members, "node3": members["node1"].replace("127.0.0.1", "localhost")}
             node = (await cluster.start("node1", members=stale)).node
@@ -179,6 +183,7 @@ def test_running_cluster_does_not_yield_to_a_newer_node_that_lists_only_itself(t
         async with open_cluster(tmp_path) as cluster:
             use_host_names(cluster)
             late, *founders = cluster.names
+            cluster.found(*founders)
             await asyncio.gather(*map(cluster.start, founders))
             await wait_until_all_follow(cluster)
             node = (await cluster.start(late, members=list_first(cluster, 1))).node

@@ -19,17 +19,10 @@ def is_removed(node):
 
 
 @pytest.mark.parametrize(
-    ("returns", "bootstrap", "names"),
-    [
-        ("before", "all", NUMBERED),
-        ("after", "all", HOST_NAMES),
-        ("last", "all", NUMBERED),
-        ("last", "quorum", HOST_NAMES),
-    ],
+    ("returns", "names"), [("before", NUMBERED), ("after", HOST_NAMES), ("last", NUMBERED), ("last", HOST_NAMES)]
 )
-def test_replaced_founders_found_no_second_cluster(follow, returns, bootstrap, names):
+def test_replaced_founders_found_no_second_cluster(follow, returns, names):
     async def procedure(hosts):
-        hosts.config["bootstrap"] = bootstrap
         founders = await hosts.found(names[:3])
         for old, new in zip(founders, names[3:6], strict=True):
             await hosts.wipe(old)

@@ -32,7 +32,7 @@ def test_cluster_grows_and_shrinks_by_starting_over(name, rejoins, tmp_path):
             floor = 0
             for size in (1, 3, 5, 3, 1):
                 members = list_first(cluster, size)
-                settings = {"members": members, "tokens-above": floor}
+                settings = {"members": members, "exclusive": name != "prevote", "tokens-above": floor}
                 if name == "priority":
                     settings["given"] = {"priority": dict.fromkeys(members, 1)}
                 await asyncio.gather(*(cluster.start(member, **settings) for member in members))

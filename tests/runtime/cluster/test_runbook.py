@@ -128,6 +128,7 @@ def test_recover_from_a_lost_disk(follow):
 @pytest.mark.parametrize("size", [3, 5], ids=["after-losses", "with-more-nodes"])
 def test_start_over(follow, size):
     async def procedure(hosts):
+        hosts.config["tokens-above"] = 0
         await hosts.wipe(*await hosts.found())
         hosts.config["tokens-above"] = floor = hosts.list_tokens()[-1] + 1_000_000
         await hosts.found(NUMBERED[:size])
@@ -139,6 +140,7 @@ def test_start_over(follow, size):
 @pytest.mark.parametrize("floor", [1_000_000, "clock"])
 def test_start_over_with_changing_members(follow, floor):
     async def procedure(hosts):
+        hosts.config["tokens-above"] = 0
         await hosts.wipe(*await hosts.found())
         hosts.config["tokens-above"] = floor
         leader, *_ = await hosts.found(NUMBERED[3:6])

@@ -37,7 +37,7 @@ def process():
 def configure(process, node, *weights):
     given = {"weight": dict(zip("abc", weights, strict=True))}
     config = {"cluster": "c", "node": node, "state": "state", "members": ["a:1", "b:1", "c:1"], "given": given}
-    return load_settings(config, {"node": process})
+    return load_settings(config | {"actions": [], "exclusive": False}, {"node": process})
 
 
 @pytest.mark.parametrize(("voter", "token"), [(1, None), (2, 1)])

@@ -26,6 +26,7 @@ from oneleader.spec.typechecking.typecheck import check, load
 from tests.codegen.deployment_support import documents
 from tests.runtime.node_support import SECONDS, SHORT
 from tests.support.commands import run_cli
+from tests.support.founding import found
 from tests.support.ports import free_ports
 
 pytestmark = pytest.mark.slow
@@ -50,6 +51,8 @@ GIVEN = {
     "zone": {"a": "east", "b": "west"},
 }
 CONFIG = {"cluster": "c", "node": "b", "state": "state", "members": ["a:1", "b:1"], "given": GIVEN}
+ACCEPTED = {"actions": [], "exclusive": False}
+CONFIG |= ACCEPTED
 
 
 def generate(spec):
@@ -71,6 +74,7 @@ def test_constants_come_from_the_configuration_and_survive_a_restart(process):
 
 def test_constants_come_from_environment_variables(process, monkeypatch):
     variables = {"cluster": "c", "node": "b", "state": "state", "members": "a:1,b:1"}
+    variables |= {"actions": ",", "exclusive": "false"}
     for constant, values in GIVEN.items():
         variables[f"given_{constant}"] = ",".join(f"{member}={value}".lower() for member, value in values.items())
     for name, value in variables.items():
@@ -125,12 +129,12 @@ def test_deployment_files_have_valid_example_values():
     (config_map,) = (document for document in documents(files["kubernetes.yaml"]) if document["kind"] == "ConfigMap")
     with load_modules(spec, generate(spec)) as modules:
         kinds = {"node": modules["node"].PROCESS}
-        trial = load_settings(tomllib.loads(files["compose.node.toml"]), kinds, "node1")
+        trial = load_settings(tomllib.loads(files["compose.node.toml"]) | ACCEPTED, kinds, "node1")
         assert list(trial.given["rank"].values()) == [1, 2, 3]
         for text in (files["node.example.toml"], config_map["data"]["node.toml"]):
             with pytest.raises(ConfigError, match=r"given\."):
-                load_settings(tomllib.loads(text), kinds, "node1")
-            settings = load_settings(tomllib.loads(text.replace("#given.", "given.")), kinds, "node1")
+                load_settings(tomllib.loads(text) | ACCEPTED, kinds, "node1")
+            settings = load_settings(tomllib.loads(text.replace("#given.", "given.")) | ACCEPTED, kinds, "node1")
             assert list(settings.given["rank"].values()) == [1, 2, 3]
 
 
@@ -147,7 +151,7 @@ def test_preferred_node_takes_over_and_peers_must_agree(tmp_path, caplog):
     def open_member(process, name, priority_of_c, state="{node}"):
         given = {"priority": {"a": 1, "b": 1, "c": priority_of_c}}
         config = {"cluster": "c", "state": tmp_path / state, "members": members, "timers": SHORT, "given": given}
-        return open_node(load_settings(config, {"node": process}, name), process)
+        return open_node(found(load_settings(config, {"node": process}, name), process), process)
 
     async def wait_until(condition):
         while not (result := condition()):

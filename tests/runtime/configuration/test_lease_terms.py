@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from oneleader import AsyncElection, Election
 from oneleader.generated.lease.client import PROCESS as CLIENT
 from oneleader.generated.lease.lock_service import PROCESS as SERVICE
 from oneleader.generated.production.node import PROCESS
@@ -48,9 +49,17 @@ def test_settings_that_cannot_give_the_guarantee_are_refused(settings, expected)
 @pytest.mark.parametrize("confirmation", [None, replace(PROCESS.confirmation, unmet="quorums intersect")])
 def test_guarantee_cannot_be_demanded_of_a_spec_that_does_not_meet_the_obligations(confirmation):
     process = replace(PROCESS, confirmation=confirmation)
-    load(process, exclusive=False)
-    with pytest.raises(ConfigError, match=r"^exclusive: "):
-        load(process, exclusive=True)
+    members = {"node1": "127.0.0.1:1", "node2": "127.0.0.1:2"}
+    load(process)  # A sole member overlaps with nobody.
+    load(process, members=members, exclusive=False)
+    for settings in ({}, {"exclusive": True}):
+        with pytest.raises(ConfigError, match=r"^exclusive: .*`exclusive = false`"):
+            load(process, members=members, **settings)
+
+
+@pytest.mark.parametrize(("settings", "seconds"), [({}, [0.1, 5.0]), ({"cleanup": "50 ms"}, [0.05, 0.05])])
+def test_thread_gets_longer_to_end_than_a_task(settings, seconds):
+    assert [kind(CONFIG | settings).settings.lease_terms.cleanup for kind in (AsyncElection, Election)] == seconds
 
 
 def test_lock_service_client_refuses_the_settings():

@@ -31,7 +31,9 @@ def open_with(path, spec, given, old=None, begin=()):
     follows = old and (compare_for_upgrade(old, spec, parse_initializers(begin, old, spec)), True)
     with load_modules(spec, {module.name: module.text for module in generate_package(spec, follows=follows)}) as loaded:
         config = {"cluster": "c", "state": path, "members": ["node1=a:1", "node2=b:1"], "given": given}
-        settings = load_settings(config, {"node": loaded["node"].PROCESS}, "node1")
+        settings = load_settings(
+            config | {"actions": [], "exclusive": False}, {"node": loaded["node"].PROCESS}, "node1"
+        )
         with open_state(settings, loaded["node"].PROCESS, path) as storage:
             yield storage
 

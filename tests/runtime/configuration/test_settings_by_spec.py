@@ -44,7 +44,7 @@ def list_examples(names):
         "tls": {"certificate": "a", "key": "b", "authority": "c"},
         "insecure": True,
         "trace": "trace",
-        "exclusive": True,
+        "exclusive": False,
         "cleanup": "1 s",
         "clock-drift": "2 %",
         "hints": False,

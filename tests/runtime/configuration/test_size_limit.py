@@ -33,26 +33,26 @@ def load(size, **settings):
 
 
 def test_exclusive_is_refused_above_the_size_of_its_proof():
-    load(2, exclusive=True)
+    load(2)
     with pytest.raises(ConfigError, match=r"^exclusive: "):
-        load(3, exclusive=True)
+        load(3)
 
 
 def test_node_does_not_rejoin_above_the_size():
-    assert [can_rejoin(load(size), UP_TO_TWO) for size in (2, 3)] == [True, False]
+    assert [can_rejoin(load(size, exclusive=False), UP_TO_TWO) for size in (2, 3)] == [True, False]
 
 
 @pytest.mark.parametrize(("size", "is_covered"), [(2, True), (3, False)])
 def test_guarantee_is_not_in_force_above_the_size(size, is_covered, tmp_path):
     async def main():
         async with open_cluster(tmp_path, size, election_class=LimitedElection) as cluster:
-            await cluster.start_all(**{"tokens-above": 1000})
+            await cluster.start_all(exclusive=is_covered, bootstrap="all", **{"tokens-above": 1000})
             leader, token = await cluster.wait_for_leader()
             assert token > 1000
             node = cluster.nodes[leader]
             await eventually_async(lambda: len(node.replica.state.backers) == size)
             exclusive = node.status().exclusive
-            assert (exclusive.enabled, exclusive.in_force, node.rejoiner is not None) == (True, is_covered, is_covered)
+            assert (exclusive.enabled, exclusive.in_force, node.rejoiner is not None) == (is_covered,) * 3
 
     asyncio.run(main())
 
@@ -60,13 +60,11 @@ def test_guarantee_is_not_in_force_above_the_size(size, is_covered, tmp_path):
 def test_former_members_count_toward_a_proof_for_a_limited_size(tmp_path_factory):
     async def procedure(hosts):
         process = hosts.processes["node"]
-        hosts.processes = {"node": replace(process, confirmation=replace(process.confirmation, largest_size=3))}
+        hosts.processes = {"node": replace(process, confirmation=replace(process.confirmation, largest_size=4))}
         leader, _, old = await hosts.found()
-        await eventually_async(lambda: hosts.nodes[leader].status().exclusive.in_force)
         assert await hosts.run("members", leader, "replace", old, "node4", await hosts.prepare("node4")) == 0
-        assert not hosts.nodes[leader].status().exclusive.in_force
-        await hosts.stop(leader)
-        await hosts.start(leader)
+        del hosts.config["members"][old]
+        assert await hosts.run("members", leader, "add", "node5", await hosts.prepare("node5")) == 2
         assert hosts.nodes[leader].electorate.count_nodes() == 4
 
     follow(procedure, tmp_path_factory, "production_members")

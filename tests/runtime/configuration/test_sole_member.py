@@ -68,8 +68,9 @@ def test_sole_founder_leads_and_adds_a_member(tmp_path):
     ports = free_ports(2)
 
     async def grow(process) -> list[str]:
-        first = configure(process, tmp_path, ports[:1], founders=("node1",))
-        second = configure(process, tmp_path, ports, 2, founders=("node1",))
+        keys = {"founders": ("node1",), "bootstrap": "all", "exclusive": False}
+        first = configure(process, tmp_path, ports[:1], **keys)
+        second = configure(process, tmp_path, ports, 2, **keys)
         async with open_node(first, process) as founder, open_node(second, process), asyncio.timeout(SECONDS):
             await wait_for_token(founder)
             await founder.electorate.add("node2", f"127.0.0.1:{ports[1]}")

@@ -20,7 +20,9 @@ def lead_from(tmp_path, monkeypatch):
     for name in ("config", "data", "elsewhere"):
         (tmp_path / name).mkdir()
     path = tmp_path / "config" / "node.toml"
-    path.write_text('cluster = "a"\nstate = "{node}.state"\n[members]\nnode1 = "127.0.0.1:0"\n')
+    path.write_text(
+        'cluster = "a"\nstate = "{node}.state"\nbootstrap = "all"\ntokens-above = 0\n[members]\nnode1 = "127.0.0.1:0"\n'
+    )
 
     async def lead(config):
         async with AsyncElection(config) as election:

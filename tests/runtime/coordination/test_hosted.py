@@ -21,6 +21,7 @@ from oneleader.runtime.coordination.service import UnavailableError
 from oneleader.runtime.node import Node, open_node
 from oneleader.runtime.services.lock_hosting import CannotHostError, Host, hosting
 from oneleader.runtime.transport.addresses import Address, parse_address
+from tests.support.founding import found
 from tests.support.ports import free_ports
 from tests.support.waiting import eventually_async
 
@@ -48,7 +49,9 @@ class Group:
             "group", name, str(self.folder / f"{name}.db"), self.members, timers=TIMERS, longest_lease=f"{longest} s"
         )
         stack = self.stacks[number] = contextlib.AsyncExitStack()
-        node = await stack.enter_async_context(open_node(settings_of(config, {"node": PROCESS}), PROCESS))
+        node = await stack.enter_async_context(
+            open_node(found(settings_of(config, {"node": PROCESS}), PROCESS), PROCESS)
+        )
         self.hosts[number], _ = await stack.enter_async_context(hosting(node, self.locks[number], longest))
         self.nodes[number] = node
 

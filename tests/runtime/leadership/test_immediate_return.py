@@ -15,7 +15,7 @@ from oneleader.generated.raft.node import PROCESS
 from oneleader.runtime.node import Node, open_node
 from oneleader.runtime.term import Term
 from oneleader.runtime.threads import Election, leadership
-from tests.runtime.node_support import LONG, SECONDS, settings
+from tests.runtime.node_support import LONG, SECONDS, founded
 
 THRESHOLD = "oneleader.runtime.term.IMMEDIATE_RETURN_SECONDS"
 
@@ -36,7 +36,7 @@ def run_blocks(folder: Path, ports: list[int], body: Callable[[Node, Term], obje
     """Run `body` in two successive leadership blocks of one node, and return the warnings."""
 
     async def main() -> None:
-        async with open_node(settings(folder, ports, 1, LONG), PROCESS) as node:
+        async with open_node(founded(folder, ports, 1, LONG), PROCESS) as node:
             for _ in range(2):
                 make_leader(node)
                 term = await anext(node.leadership())
@@ -75,7 +75,7 @@ def test_block_that_outlasts_the_threshold_does_not_warn(
 
 
 def test_thread_block_warns_in_the_callers_thread(tmp_path: Path, ports: list[int]) -> None:
-    with Election(settings(tmp_path, ports, 1, LONG), PROCESS) as election:
+    with Election(founded(tmp_path, ports, 1, LONG), PROCESS) as election:
         election.call(make_leader)
         with pytest.warns(RuntimeWarning, match=r"leading\.keep\(\)") as caught, election.leadership(SECONDS):
             pass
@@ -85,7 +85,7 @@ def test_thread_block_warns_in_the_callers_thread(tmp_path: Path, ports: list[in
 
 
 def test_thread_block_can_keep_or_resign_without_warning(tmp_path: Path, ports: list[int]) -> None:
-    with Election(settings(tmp_path, ports, 1, LONG), PROCESS) as election:
+    with Election(founded(tmp_path, ports, 1, LONG), PROCESS) as election:
         election.call(make_leader)
         with election.leadership(SECONDS) as leading:
             leading.keep()
@@ -103,5 +103,5 @@ def test_one_shot_leadership_does_not_warn(tmp_path: Path, ports: list[int], mon
         election.call(make_leader)
 
     monkeypatch.setattr(Election, "start", start_as_leader)
-    with leadership(settings(tmp_path, ports, 1, LONG), PROCESS, SECONDS) as leading:
+    with leadership(founded(tmp_path, ports, 1, LONG), PROCESS, SECONDS) as leading:
         assert leading.token == 3

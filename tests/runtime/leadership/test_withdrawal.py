@@ -37,6 +37,7 @@ async def fail_between_blocks(election):
 def test_node_whose_loop_has_failed_still_votes_but_does_not_lead(work, tmp_path, caplog):
     async def main():
         async with open_cluster(tmp_path) as cluster:
+            cluster.found()
             patient = {"election": "60 s .. 70 s", "heartbeat": "30 ms"}
             election, _ = await asyncio.gather(
                 cluster.start("node1", works=False), cluster.start("node2", works=False, timers=patient)

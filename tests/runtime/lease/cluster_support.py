@@ -7,6 +7,7 @@ from collections import defaultdict
 from functools import partial
 
 from oneleader import AsyncElection
+from tests.support.founding import found_members
 from tests.support.ports import free_ports
 from tests.support.waiting import eventually_async
 
@@ -45,6 +46,10 @@ class Cluster:
         """Whether the cleanup of each node's block may finish."""
         self._election_class = election_class
         self._running = {}
+
+    def found(self, *names, **settings):
+        """Give the nodes, by default all, the states of founders, so that they need not wait for each other."""
+        found_members(self.config | settings, self._election_class.processes, *(names or self.names))
 
     async def start(self, name, *, works=True, **settings):
         election = await self._election_class(self.config | settings, node=name).__aenter__()

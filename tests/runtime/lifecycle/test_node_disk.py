@@ -89,6 +89,7 @@ def test_block_ends_and_successor_acts_while_the_old_leader_is_writing(tmp_path)
 def test_no_vote_or_greeting_leaves_a_node_before_its_write(tmp_path):
     async def main():
         async with open_cluster(tmp_path) as cluster:
+            cluster.found()
             await cluster.start("node1")
             writer = (await cluster.start("node2")).node
             await cluster.wait_for_leader()
@@ -330,7 +331,7 @@ def test_nodes_whose_directory_is_emptied_do_not_start_afresh(tmp_path, monkeypa
 @pytest.mark.parametrize("journals", [1, 3])
 def test_node_that_finds_only_its_journal_does_not_bootstrap(tmp_path, journals):
     async def main():
-        async with open_cluster(tmp_path, bootstrap="all") as cluster:
+        async with open_cluster(tmp_path, bootstrap="all", **{"tokens-above": 0}) as cluster:
             for name in cluster.names[:journals]:
                 (tmp_path / f"{name}.state-journal").touch()
             await cluster.start_all()

@@ -52,8 +52,9 @@ class Replay:
         if peer in census.empty - before.empty:
             self.run.take("confirm", me, peer, report.echo)
         peers = [name for name in NAMES if name != me]
-        # The floor carries the model's instant along with the founding.
-        if founding := bootstrap.conclude(census, peers, me, state.birth(me), self.run.state.nonce(me)):
+        if founding := bootstrap.conclude(census, peers, me, state.birth(me)):
+            # The floor carries the model's instant along with the founding.
+            founding = bootstrap.Founding(founding.births, self.run.state.nonce(me))
             self.run.take("found", me, me)
             self.foundings[me] = founding
             self.founded += 1

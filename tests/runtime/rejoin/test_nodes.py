@@ -201,15 +201,15 @@ def test_cluster_stops_after_too_many_losses_and_starts_over_with_higher_tokens(
             for name in cluster.names:
                 await cluster.stop(name)
                 replace_files(tmp_path, name, {})
-            await cluster.start_all(**{"tokens-above": 1000})
-            assert (await cluster.wait_for_leader())[1] > 1000
+            await cluster.start_all()
+            assert (await cluster.wait_for_leader())[1] > last_term
 
     asyncio.run(main())
 
 
 def test_backup_from_before_a_start_over_rejoins_without_stopping_the_cluster(tmp_path):
     async def main():
-        async with open_cluster(tmp_path) as cluster:
+        async with open_cluster(tmp_path, bootstrap="all", **{"tokens-above": 0}) as cluster:
             await cluster.start_all()
             await settle(cluster)
             await change_leader(cluster)
@@ -259,23 +259,6 @@ def test_backup_that_is_about_to_be_recognized_does_not_help_a_peer_to_rejoin(tm
     asyncio.run(main())
 
 
-def test_node_that_took_itself_for_new_rejoins_when_a_peer_remembers_it(tmp_path):
-    async def main():
-        async with open_cluster(tmp_path) as cluster:
-            await cluster.start_all()
-            await settle(cluster)
-            for name in cluster.names:
-                await cluster.stop(name)
-            replace_files(tmp_path, "node1", {})
-            await cluster.start("node1")
-            assert cluster.nodes["node1"].status().rejoining is None
-            await asyncio.gather(cluster.start("node2"), cluster.start("node3"))
-            await wait_until_rejoined(cluster, "node1")
-            await settle(cluster)
-
-    asyncio.run(main())
-
-
 def test_rejoined_node_keeps_the_promises_that_it_has_forgotten(tmp_path):
     async def main():
         async with open_cluster(tmp_path, cleanup="60 s", timers=PATIENT) as cluster:
@@ -297,7 +280,7 @@ def test_rejoined_node_keeps_the_promises_that_it_has_forgotten(tmp_path):
 
 def test_node_of_a_spec_without_rejoining_stays_out(tmp_path):
     async def main():
-        async with open_cluster(tmp_path, election_class=ElectionWithoutRejoining) as cluster:
+        async with open_cluster(tmp_path, election_class=ElectionWithoutRejoining, bootstrap="all") as cluster:
             await cluster.start_all()
             _, _, (lost, _) = await settle(cluster)
             await restart_with(cluster, tmp_path, {lost: {}})

@@ -123,10 +123,8 @@ def test_random_losses_keep_one_leader_and_the_data(processes):
     assert any(took.name == "rejoin" for took in steps)
 
 
-@pytest.mark.parametrize("bootstrap", ["quorum", "all"])
-def test_operator_confirms_after_a_lost_disk_and_after_an_old_copy(bootstrap, tmp_path_factory):
+def test_operator_confirms_after_a_lost_disk_and_after_an_old_copy(tmp_path_factory):
     async def procedure(hosts):
-        hosts.config["bootstrap"] = bootstrap
         leader, lost, _ = await hosts.found()
 
         async def restart_with(files):
@@ -162,6 +160,7 @@ def test_operator_confirms_after_a_lost_disk_and_after_an_old_copy(bootstrap, tm
 @pytest.mark.parametrize("edits", [UP_TO_DATE, NEAR_MISSES["stored copy"]], ids=["data", "no rejoining"])
 def test_starting_over_keeps_the_tokens_rising(edits, tmp_path_factory):
     async def procedure(hosts):
+        hosts.config["tokens-above"] = 0
         await hosts.wipe(*await hosts.found())
         hosts.config["tokens-above"] = 1000
         leader, *_ = await hosts.found()

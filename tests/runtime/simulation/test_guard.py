@@ -3,6 +3,7 @@
 import pytest
 
 from oneleader.generated.production.node import PROCESS
+from oneleader.runtime.cluster.admission import Admission
 from oneleader.runtime.cluster.disputes import Disputes
 from oneleader.runtime.process import Name
 from oneleader.runtime.simulation import guard
@@ -57,16 +58,17 @@ def test_last_state_is_never_wiped():
         assert [cluster.wipe(name) for name in NAMES[:3]] in ([True, False, False], [True, True, False])
 
 
-def test_two_lost_disks_repeat_a_token_only_by_default():
-    def lose_two_disks(bootstrap, seed):
+def test_two_lost_disks_repeat_a_token_only_if_empty_nodes_do_not_wait(monkeypatch):
+    def lose_two_disks(seed):
         schedule = (
             FaultEvent(3, Fault.SEPARATE, (NAMES[0],)),
             *(FaultEvent(3, fault, (name,)) for fault in (Fault.WIPE, Fault.START) for name in NAMES[1:3]),
         )
-        return play(create(3, seed, bootstrap), schedule, 6)
+        return play(create(3, seed), schedule, 6)
 
-    assert any(lose_two_disks("quorum", seed) for seed in SEEDS)
-    assert not any(lose_two_disks("all", seed) for seed in SEEDS)
+    assert not any(map(lose_two_disks, SEEDS))
+    monkeypatch.setattr(Admission, "_is_waiting", False)
+    assert any(map(lose_two_disks, SEEDS))
 
 
 @pytest.mark.parametrize("size", [3, 5])
@@ -89,7 +91,7 @@ def test_cluster_is_founded_after_late_starts_and_restarts(size):
 
 
 def grow_from_one_to_three():
-    cluster = create(3, bootstrap="quorum", started=False)
+    cluster = create(3, started=False)
     cluster.members[NAMES[0]].listed = 1
     cluster.start(NAMES[0])
     elect(cluster)
@@ -98,7 +100,7 @@ def grow_from_one_to_three():
 
 
 def rejoin_with_a_shorter_list():
-    cluster = create(5, bootstrap="quorum")
+    cluster = create(5)
     elect(cluster)
     cluster.change_list(NAMES[0])
     cluster.start(NAMES[0])
@@ -109,6 +111,7 @@ def rejoin_with_a_shorter_list():
 
 @pytest.mark.parametrize("operation", [grow_from_one_to_three, rejoin_with_a_shorter_list])
 def test_other_member_list_gives_two_leaders_only_without_the_comparison(operation, monkeypatch):
+    monkeypatch.setattr(Admission, "_is_waiting", False)  # That rule alone would prevent some of these runs.
     operation()
     terms = guard.Terms
     monkeypatch.setattr(guard, "Terms", lambda *given, sizes, **named: terms(*given, **named))

@@ -31,7 +31,7 @@ def manager(tmp_path_factory, monkeypatch):
         yield receiver
 
 
-@pytest.mark.parametrize("bootstrap", ["quorum", "all", "command"])
+@pytest.mark.parametrize("bootstrap", ["all", "command"])
 def test_first_start_does_not_block_and_a_restart_waits_for_readiness(bootstrap, manager, tmp_path_factory):
     manager.setblocking(False)
 

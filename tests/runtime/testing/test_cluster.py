@@ -164,7 +164,7 @@ def test_each_node_of_a_built_in_spec_can_be_elected(spec, names, tmp_path, monk
     assert tokens == sorted(set(tokens))
 
 
-@pytest.mark.parametrize("bootstrap", ["quorum", "all", "command"])
+@pytest.mark.parametrize("bootstrap", ["all", "command"])
 @pytest.mark.parametrize(("floor", "lowest"), [(1000, 1001), ("clock", 10**15)])
 def test_settings_of_the_first_start_apply(bootstrap, floor, lowest):
     settings = {"bootstrap": bootstrap, "tokens-above": floor}
@@ -214,12 +214,12 @@ def test_node_rejoins_after_a_lost_disk_only_with_every_member():
 @pytest.mark.parametrize("bootstrap", ["all", "command"])
 def test_cluster_that_loses_all_disks_starts_again_unless_it_needs_init(bootstrap):
     with Cluster(3, {"bootstrap": bootstrap}, timeout=0) as cluster:
-        cluster.elect("node1")
+        assert cluster.elect("node1") < 100
         for change in (cluster.lose_disk, cluster.restart):
             for name in cluster.names:
                 change(name)
         with pytest.raises(TimeoutError, match="`init`") if bootstrap == "command" else contextlib.nullcontext():
-            assert cluster.elect("node2") == 1
+            assert cluster.elect("node2") > 10**15
 
 
 def test_leader_whose_disk_hangs_gives_way_until_it_recovers():
