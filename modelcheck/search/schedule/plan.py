@@ -203,7 +203,8 @@ RECOVERY_PROOF = LivenessStage("recovery proof", liveness.prove_recovery, _is_la
 SAMPLED_RECOVERY = LivenessStage("sampled recovery", liveness.sample_recovery, _may_sample, cpu_seconds=6)
 EARLY_FLOODING = SafetyStage("early flooding", safety.flood, _may_flood, cpu_seconds=2)
 EARLY_LIVENESS = LivenessStage("early liveness", liveness.check_property, _is_early, cpu_seconds=3)
-BRIEF_FLOODING = SafetyStage("brief flooding", safety.flood_briefly, _may_flood)
+BRIEF_FLOODING = SafetyStage("brief flooding", safety.flood_briefly, _may_flood, cpu_seconds=10)
+"""It has a budget of states too, but their cost differs a hundredfold between specs."""
 SCREENING = SafetyStage("screening of flooded types", safety.screen_flooding, _may_flood_large, cpu_seconds=15)
 FLOODING = SafetyStage("flooding", safety.flood, _may_flood)
 EXACT_SEARCH = SafetyStage("exact search", safety.search_exactly, _is_paused)
