@@ -56,6 +56,18 @@ class ControlPlane(KubernetesServer):
             eventually(lambda: api.get(CORE).is_success, "the default namespace")
             yield api
 
+    @contextlib.contextmanager
+    def run_scheduler(self):
+        command = ["kube-scheduler", "--kubeconfig", self.folder / "kubeconfig", "--secure-port", "0"]
+        with (
+            (self.folder / "scheduler.log").open("wb") as log,
+            subprocess.Popen([*command, "--leader-elect=false"], stdout=log, stderr=log) as scheduler,
+        ):
+            try:
+                yield
+            finally:
+                scheduler.kill()
+
     def _write_kubeconfig(self):
         files = self.authority.sign("controllers", "controllers")
         cluster = {"server": f"https://localhost:{self.port}", "certificate-authority": str(files.authority)}

@@ -11,6 +11,7 @@ import yaml
 from tests.codegen.deployment_support import files
 from tests.codegen.kubernetes_support import BROKEN_IMAGE, CORE, ControlPlane, Kubelet, get_json, patch
 from tests.runtime.transport.certificates import authority
+from tests.support.waiting import eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.external("kubernetes")]
 
@@ -180,3 +181,26 @@ def test_more_replicas_stay_out_until_the_cluster_starts_over(deployment):
         deployment.delete_volume(pod)
     deployment.change_spec(replicas=5)
     assert deployment.wait_for_leader(PODS) > last_token
+
+
+@pytest.mark.parametrize("machines", [2, 3])
+def test_all_pods_are_scheduled_on_as_many_machines_as_possible(tmp_path, machines):
+    *_, stateful_set = yaml.safe_load_all(files("production")["kubernetes.yaml"])
+    del stateful_set["spec"]["volumeClaimTemplates"]  # Nothing here provides volumes.
+    stateful_set["spec"]["template"]["spec"]["volumes"].append({"name": "state", "emptyDir": {}})
+    control_plane = ControlPlane(tmp_path)
+    with control_plane.run() as api:
+        for name in ("reserved", *(f"machine{number}" for number in range(machines))):
+            metadata = {"name": name, "labels": {"kubernetes.io/hostname": name}}
+            status = {"capacity": {"cpu": "4", "memory": "4Gi", "pods": "10"}}
+            api.post("/api/v1/nodes", json={"metadata": metadata, "status": status}).raise_for_status()
+            if name != "reserved":  # A new machine has a taint, as those of the control plane do.
+                patch(api, f"/api/v1/nodes/{name}", {"spec": {"taints": None}})
+        api.post(STATEFUL_SETS, json=stateful_set).raise_for_status()
+
+        def find_placement():
+            hosts = [pod["spec"].get("nodeName") for pod in get_json(api, f"{CORE}/pods")["items"]]
+            return len(hosts) == 3 and all(hosts) and set(hosts)
+
+        with control_plane.run_scheduler():
+            assert len(eventually(find_placement, "all pods to be scheduled")) == machines
