@@ -42,7 +42,7 @@ def run(request: BundleOptions) -> None:
             fail(f"--out: {request.out} is not a directory and cannot be created")
         if request.version:  # Otherwise the name has a hash of the code, which is not known yet.
             require_output(request.out / wheel.file, kinds.WHEEL)
-        require_deployment_folder(request.with_deployment)
+        require_deployment_folder(request.with_deployment, protocol, wheel)
     warnings, predecessor = vet_spec(protocol, request)
     follows = None if predecessor is None else predecessor.follows
     with announce(request, PROVING_EQUIVALENCE, known=[*warnings, NOTHING_WRITTEN]):

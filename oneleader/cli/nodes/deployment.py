@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 
 from oneleader.cli.output.console import fail, require_output
@@ -18,10 +19,25 @@ from oneleader.runtime.configuration.schema import Config
 from oneleader.spec.protocol import Protocol
 
 
-def require_deployment_folder(folder: Path | None) -> None:
-    """Exit with status 2 if the value of the option is unusable."""
-    if folder is not None and not folder.is_dir() and (folder.exists() or not folder.parent.is_dir()):
+def require_deployment_folder(folder: Path | None, protocol: Protocol, wheel: Wheel) -> None:
+    """Exit with status 2 if `folder` is unusable, or has a file that differs whatever the proofs will show.
+
+    They decide only some comments, so a file that differs only in comments is left to `plan_deployment`.
+    """
+    if folder is None:
+        return
+    if not folder.is_dir() and (folder.exists() or not folder.parent.is_dir()):
         fail(f"--with-deployment: {folder} is not a directory and cannot be created")
+    for path, text in _render_files(folder, protocol, wheel, NodeRules(None, "")).items():
+        require_output(path, kinds.DEPLOYMENT, partial(_predict_content, path, text.encode()))
+
+
+def _predict_content(path: Path, rendered: bytes) -> bytes:
+    def list_settings(content: bytes) -> list[bytes]:
+        return [line for line in content.splitlines() if line and not line.lstrip().startswith(b"#")]
+
+    existing = path.read_bytes()
+    return existing if list_settings(existing) == list_settings(rendered) else rendered
 
 
 def find_node_rules(protocol: Protocol, support: RuntimeSupport) -> NodeRules:
@@ -39,12 +55,13 @@ def plan_deployment(folder: Path | None, protocol: Protocol, wheel: Wheel, suppo
     """Return the deployment files by path, if any are wanted. Exit with status 2 if a file in `folder` differs."""
     if folder is None:
         return {}
-    sizes = tuple(group.count for group in list_groups(protocol, wheel.name))
-    examples = dict(find_given_values(protocol, sizes) or ()) if protocol.assumptions else None
-    files = {
-        folder / file.name: file.text
-        for file in render_deployment(protocol, wheel, find_node_rules(protocol, support), examples)
-    }
+    files = _render_files(folder, protocol, wheel, find_node_rules(protocol, support))
     for path, text in files.items():
         require_output(path, kinds.DEPLOYMENT, text.encode)
     return files
+
+
+def _render_files(folder: Path, protocol: Protocol, wheel: Wheel, rules: NodeRules) -> dict[Path, str]:
+    sizes = tuple(group.count for group in list_groups(protocol, wheel.name))
+    examples = dict(find_given_values(protocol, sizes) or ()) if protocol.assumptions else None
+    return {folder / file.name: file.text for file in render_deployment(protocol, wheel, rules, examples)}

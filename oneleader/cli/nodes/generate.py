@@ -44,7 +44,7 @@ def run(request: GenerateOptions) -> None:
         with exit_on_error(str(request.out)):
             name = validate_package_directory(request.out)
         wheel = Wheel(wheel_name(protocol), wheel_version(protocol, __version__))
-        require_deployment_folder(request.with_deployment)
+        require_deployment_folder(request.with_deployment, protocol, wheel)
         plan = None
         if request.with_tests is not None:
             plan = generate_tests.plan_tests(request.with_tests, request.out, protocol, request.runtime_from)

@@ -62,3 +62,8 @@ def test_generate_writes_deployment_files(tmp_path: Path) -> None:
     done = run("generate", "--out", str(tmp_path / "raft"), "--with-deployment", str(tmp_path / "deploy"))
     assert (done.returncode, done.stderr) == (0, "")
     assert names(tmp_path / "deploy") == FILES
+    again = ("--out", str(tmp_path / "raft"), "--with-deployment", str(tmp_path / "deploy"))
+    assert run("generate", *again).returncode == 0
+    edited = tmp_path / "deploy" / "node.example.toml"
+    edited.write_text(text := f"# A remark.\n{edited.read_text()}")
+    assert (run("generate", *again).returncode, edited.read_text()) == (2, text)

@@ -659,7 +659,7 @@ def test_a_full_disk_loses_nothing(small_disk: Path) -> None:
 @pytest.mark.external("mount")
 def test_creation_on_full_disk_fails_and_leaves_no_file(small_disk: Path) -> None:
     fill(small_disk / "filler")
-    with pytest.raises(StorageError, match=r"the disk is full\. Free some space, then restart"):
+    with pytest.raises(StorageError, match=r"the disk is full\. Free some space\. \("):
         Storage.open(small_disk / STATE, IDENTITY)
     assert list(contents(small_disk)) == ["filler"]
 
@@ -669,7 +669,7 @@ def test_enospc_on_temporary_file_is_reported_as_full_disk(tmp_path: Path, monke
         raise OSError(errno.ENOSPC, "No space left on device")
 
     monkeypatch.setattr(tempfile, "mkstemp", refuse)
-    with pytest.raises(StorageError, match=r"the disk is full\. Free some space, then restart"):
+    with pytest.raises(StorageError, match=r"the disk is full\. Free some space\. \("):
         Storage.open(tmp_path / STATE, IDENTITY)
 
 
