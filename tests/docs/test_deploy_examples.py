@@ -12,7 +12,7 @@ import psycopg
 import pytest
 
 from oneleader import Election
-from oneleader.runtime.fencing import fenced
+from oneleader.runtime.fencing import MAX_TOKEN, fenced
 from tests.docs.markdown import blocks
 from tests.paths import ROOT
 from tests.runtime.cluster.runbook_support import follow
@@ -61,7 +61,7 @@ def test_sqlite_service_writes_until_a_higher_token_fences_it(tmp_path):
     ):
         try:
             assert any("wrote with token" in line for line in process.stdout)
-            with fenced(database, "reports", 1000):
+            with fenced(database, "reports", MAX_TOKEN):
                 written = database.execute("SELECT token FROM reports").fetchall()
             assert any("Fenced" in line for line in process.stdout)
             assert written
