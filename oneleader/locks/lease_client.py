@@ -125,7 +125,7 @@ class LeaseClient(Keeper[int]):
         self._service, self._url, self._standing = service, url, standing
         self._transport: CoordinationTransport
         self._first_grant: _FirstGrant | None = None
-        self._is_lost = False
+        self._is_lost = self._is_abandoned = False
         self._token: int | None = None
         self._replica: Replica | None = None
         self._failure: Exception | None = None
@@ -135,6 +135,12 @@ class LeaseClient(Keeper[int]):
     def holds(self) -> bool:
         """Read the clock and return whether the lease is still valid. Once false, the result stays false."""
         return self.read_deadline() > -math.inf
+
+    def abandon(self) -> None:
+        """Stop renewing the lease, so that it expires. Its holder is still working, and may rely on the time left."""
+        self._is_abandoned = True
+        if self._worker is not None and not self.is_forked:
+            self._worker.call_soon(self._wake)
 
     def read_deadline(self) -> float:
         """Return the monotonic time at which the lease ends unless it is renewed, or -inf if it has ended."""
@@ -194,7 +200,9 @@ class LeaseClient(Keeper[int]):
             if self._token is None and (token := await self._acquire(replica)) is not None:
                 transport.stop_watching()
                 self._announce(token)
-            while (remaining := self.read_deadline() - time.monotonic()) > 0 and not self.is_stopped:
+            while not (self.is_stopped or self._is_abandoned):
+                if (remaining := self.read_deadline() - time.monotonic()) <= 0:
+                    break
                 await self._sleep(min(remaining, MAX_CHECK_INTERVAL_SECONDS))
         finally:
             self._is_lost = True

@@ -152,7 +152,7 @@ class Lock:
 
         def abandon() -> None:
             if latest is not None:
-                latest._client.close()
+                latest._client.abandon()
 
         return Service(partial(loop.serve, self._hold, record_and_work), loop, abandon)
 

@@ -93,9 +93,26 @@ def test_thread_runs_again_after_a_loss_and_a_standby_stops(file_url: str, caplo
     assert "still running" not in caplog.text
 
 
-def test_lock_of_a_hung_thread_is_released_when_the_service_stops(
-    file_url: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_lock_of_a_busy_thread_outlasts_its_service(file_url: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("oneleader.runtime.supervision.service.OVERDUE_SECONDS", 0.01)
+    has_begun, may_end = threading.Event(), threading.Event()
+
+    def work(_: Lease) -> None:
+        has_begun.set()
+        may_end.wait()
+
+    try:
+        with Lock(file_url, "reports", ttl="1h").lead(work):
+            eventually(has_begun.is_set)
+        with pytest.raises(TimeoutError), Lock(file_url, "reports", timeout=0):
+            pass
+    finally:
+        may_end.set()
+    with Lock(file_url, "reports", timeout=60):
+        pass
+
+
+def test_lock_of_a_hung_thread_expires_when_the_service_stops(file_url: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("oneleader.runtime.supervision.service.OVERDUE_SECONDS", 0.01)
     leases, may_end = [], threading.Event()
 
@@ -104,9 +121,9 @@ def test_lock_of_a_hung_thread_is_released_when_the_service_stops(
         may_end.wait()
 
     try:
-        with Lock(file_url, "reports", ttl="1h").lead(hang):
+        with Lock(file_url, "reports", ttl=1).lead(hang):
             eventually(lambda: bool(leases))
-        with Lock(file_url, "reports", timeout=0):
+        with Lock(file_url, "reports", timeout=60):
             assert not leases[0].held()
     finally:
         may_end.set()
