@@ -322,7 +322,10 @@ def _build_trace(builder: TraceBuilder, edges: _TimedEdges, result: BoundedRespo
         rounds, cycle_length = _unroll_cycle(builder.stable, state, cycle)
         stable_steps += rounds
     model = build_display_model(builder.model, result.claim, gone, builder.compiled.model.channel)
-    trace = build_timed_trace(model, [successor.step for successor in faulty_steps], gone, stable_steps)
+    before = [successor.step for successor in faulty_steps]
+    if faulty_steps and (last := faulty_steps[-1].state) is not None and last.sides:
+        before.append(Step(StepKind.HEAL))  # The search heals a partition without a step.
+    trace = build_timed_trace(model, before, gone, stable_steps)
     return replace(
         extend_with_ticks(trace) if only_time_passes else trace,
         violation=describe_late_run(model, result.claim, result.latest, gone, only_time_passes=only_time_passes),

@@ -315,3 +315,50 @@ def test_summary_qualifies_a_worst_case_with_a_full_link(tmp_path: Path) -> None
     assert (result.returncode, search["future"][0]["full_link"]) == (0, 5)
     output = run_cli("check", tmp_path / "pings.elect", "--engine", "python").stdout
     assert "is_heard: if no link holds more than 5 messages" in output.splitlines()[-1]
+
+
+DAMPED = """\
+protocol damped
+process service:
+    granted: bool = false
+process worker:
+    misses: int 0..6 = 0
+    working: bool = false
+    timer retry: 1 s
+    timer hold: 2 s
+message acquire() from worker to service
+message grant() from service to worker
+network: reliable
+faults: partition up to 1
+timed: tick 1 s
+on start at worker:
+    broadcast acquire()
+    reset retry
+on timeout retry if misses < 6:
+    misses := misses + 1
+    broadcast acquire()
+    reset retry
+on acquire() from w if not granted:
+    granted := true
+    send grant() to w
+on grant() from s:
+    stop retry
+    reset hold
+on timeout hold if misses > 0:
+    misses := misses - 1
+    reset hold
+on timeout hold: working := true
+recovers works within 12 s: exists w in worker: w.working
+check quick: 1 service, 1 worker
+"""
+"""Each request that waits during the fault delays the work by 2 s, so the worst case is 14 s."""
+
+
+@needs_compiler
+@pytest.mark.usefixtures("quickly_compiled")
+def test_slowest_run_heals_its_partition_before_faults_stop() -> None:
+    of = model(DAMPED, "1 service, 1 worker, channel <= 8")
+    result = check_bounded_response(of, claim_of(of, "works"), Limits())
+    assert result.latest == 14_000
+    assert result.trace.steps[result.trace.calm - 1].step.kind is StepKind.HEAL
+    assert confirm_violation(result.trace, result.claim) == result.trace.violation
