@@ -23,7 +23,7 @@ from oneleader.modelcheck.liveness.results import (
     RecoversResult,
     StaysResult,
 )
-from oneleader.modelcheck.liveness.searches.growing_links import search_with_growing_links
+from oneleader.modelcheck.liveness.searches.growing_links import grow_links_during_faults, search_with_growing_links
 from oneleader.modelcheck.liveness.searches.larger_arguments import allow_for_larger_arguments
 from oneleader.modelcheck.liveness.searches.recovers import (
     RecoveryProver,
@@ -206,7 +206,9 @@ def _check_property(
         run = limits.run.within(limits.seconds or None)
         return find_missed_deadline(model, claim, budgets.DEADLINE_STEPS, run.check)[0]
     if not is_plain_recovers(claim) and (claim.kind is not PropertyKind.STAYS or claim.quorum_of is None):
-        return search_with_growing_links(model, limits, partial(_check_every_run, model, claim, reductions, native))
+        every_run = partial(_check_every_run, model, claim, reductions, native)
+        late = search_with_growing_links(model, limits, every_run)
+        return grow_links_during_faults(late, limits, partial(every_run, grows_early=True))
     if claim.kind is PropertyKind.STAYS:
         from oneleader.modelcheck.liveness.searches.stays import check_stays
 
@@ -224,13 +226,22 @@ def _check_property(
 
 
 def _check_every_run(
-    model: Model, claim: Property, reductions: frozenset[str], native: bool, limits: Limits, added_capacity: int
+    model: Model,
+    claim: Property,
+    reductions: frozenset[str],
+    native: bool,
+    limits: Limits,
+    added_capacity: int,
+    *,
+    grows_early: bool = False,
 ) -> LivenessResult:
     """Check a deadline, a `stays` without a quorum or a `leads_to`."""
     if claim.kind is PropertyKind.RECOVERS:
         from oneleader.modelcheck.liveness.searches.bounded_response import check_bounded_response
 
-        return check_bounded_response(model, claim, limits, reductions, native=native, added_capacity=added_capacity)
+        return check_bounded_response(
+            model, claim, limits, reductions, native=native, added_capacity=added_capacity, grows_early=grows_early
+        )
     if claim.kind is PropertyKind.STAYS:
         from oneleader.modelcheck.liveness.searches.stabilization import check_stabilization
 

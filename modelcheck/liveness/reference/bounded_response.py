@@ -55,6 +55,7 @@ class WorstCaseDelay:
             run reaches the goal.
         bounds: The bounds that blocked steps, including those of links.
         timelocked_states: The number of start states from which a timelock can occur before the goal.
+        fills_link_early: Whether a full link has blocked a step before faults stop.
     """
 
     ticks: int | None
@@ -65,14 +66,16 @@ class WorstCaseDelay:
     blocked_states: int
     bounds: frozenset[str]
     timelocked_states: int
+    fills_link_early: bool
 
 
 def compute_worst_case_delay(
     model: Model, claim: Property, groups: Sequence[Sequence[Name]] = ((),), on_visit: VisitCallback = ignore_progress
 ) -> WorstCaseDelay:
+    early_bounds = set[str]()
     asked = {
         crash_and_heal(model, state, gone)
-        for state in find_reachable_states(model, on_visit)
+        for state in find_reachable_states(model, on_visit, early_bounds)
         for gone in groups
         if is_covered_state(model, claim, state, gone)
     }
@@ -127,4 +130,5 @@ def compute_worst_case_delay(
         len((unknown & asked) - never),
         frozenset(bounds),
         len((held_up & asked) - never),
+        any(map(is_channel_bound, early_bounds)),
     )

@@ -48,8 +48,13 @@ def limit_visits(limit: int, where: str = "from here") -> VisitCallback:
     return count_visit
 
 
-def find_reachable_states(model: Model, on_visit: VisitCallback = ignore_progress) -> dict[State, State | None]:
-    """Return the states of a prepared model that are reachable within the check's bounds, mapped to their parents."""
+def find_reachable_states(
+    model: Model, on_visit: VisitCallback = ignore_progress, bounds: set[str] | None = None
+) -> dict[State, State | None]:
+    """Return the states of a prepared model that are reachable within the check's bounds, mapped to their parents.
+
+    The bounds that block a step are added to `bounds`.
+    """
     faulty = with_faulty_phase_bounds(model)
     start = get_initial_state(faulty)
     parents: dict[State, State | None] = {start: None}
@@ -58,6 +63,8 @@ def find_reachable_states(model: Model, on_visit: VisitCallback = ignore_progres
         on_visit()
         for successor in list_successors(faulty, state):
             after = successor.state
+            if bounds is not None and successor.beyond is not None:
+                bounds.add(successor.beyond)
             if after is not None and successor.beyond is None and after not in parents:
                 parents[after] = state
                 waiting.append(after)

@@ -8,7 +8,8 @@ goal is false. See `modelcheck/native/c/bounded_response.c`.
 Symmetry and the other reductions merge only bisimilar states and preserve ticks, so merged states have the same
 worst-case time. A run that exceeds a bound counts up to that point. The time beyond the bound of a variable could be
 longer, so it is unknown. A full link makes its messages arrive earlier than they must, which can shorten the worst case
-too. The result then has `full_link`, so that `growing_links` repeats the search.
+too. Before faults stop, it also cuts a fault short, unless the network can lose a message to make room. The result then
+has `full_link` or `early_full_link`, so that `growing_links` repeats the search.
 
 The application may call any input at any rate, or never, unless a fairness assumption forces a call. The result names
 each forced input that the deadline needs. A run that uses up the arguments within a bound counts as exceeding it.
@@ -92,8 +93,12 @@ def check_bounded_response(
     *,
     native: bool = True,
     added_capacity: int = 0,
+    grows_early: bool = False,
 ) -> BoundedResponseResult:
-    """Check a `recovers ... within`, raising the bounds while they block relevant steps. See `LivenessTask`."""
+    """Check a `recovers ... within`, raising the bounds while they block relevant steps. See `LivenessTask`.
+
+    Links get the `added_capacity` once faults stop, or from the start with `grows_early`.
+    """
     task = LivenessTask(
         model, BoundedResponseResult(claim, max_down=count_max_down(model, claim)), limits, reductions, native
     )
@@ -102,6 +107,8 @@ def check_bounded_response(
 
     def search_once(raised_by: int, assumed: Model) -> BoundedResponseResult:
         prepared = build_bounded_response_model(assumed, claim, raised_by, added_capacity=added_capacity)
+        if grows_early:
+            prepared = replace(prepared, lower_channel=assumed.channel + added_capacity)
         own = replace(task, model=assumed)
         return own.search(prepared, _check_natively, _check_with_reference, raised_by=raised_by)
 
@@ -160,6 +167,7 @@ def _make_result(
         timelocked_states=delay.timelocked_states,
         bounds=tuple(sorted(bound for bound in delay.bounds if reason.holds or not is_channel_bound(bound))),
         full_link=prepared.channel if any(map(is_channel_bound, delay.bounds)) else 0,
+        early_full_link=prepared.lower_channel if delay.fills_link_early and not prepared.network.loss else 0,
     )
 
 
@@ -197,6 +205,7 @@ def _check_natively(
             blocked_states=counts.cut,
             bounds=compiled.bounds(counts.bounds),
             timelocked_states=counts.held,
+            fills_link_early=any(map(is_channel_bound, reached.bounds)),
         )
         result = _make_result(
             replace(task.blank, symmetric=compiled.explorer.reductions.symmetry), compiled.model, delay

@@ -40,10 +40,40 @@ def search_with_growing_links(
             break
         if added > ADDED_CAPACITIES[0] and latest.holds and latest.full_link >= usual_capacity:
             break
-        budget = budgets.LONGER_LINKS_STATES if latest.engine == "native" else budgets.REFERENCE_LONGER_LINKS_STATES
-        latest = search(replace(limits, seconds=seconds_left(limits, seconds), max_graph_states=budget), added)
+        latest = search(_limit_search(limits, latest, seconds), added)
         seconds += latest.seconds
-        # A search that time has ended gives no verdict, or the verdict would depend on the speed of the machine.
-        if latest.holds is not None or latest.stopped in (Status.TIME, Status.CANCELLED):
+        if _is_decisive(latest):
             result = latest
     return replace(result, seconds=seconds)
+
+
+def grow_links_during_faults(
+    result: LivenessResult, limits: Limits, search: Callable[[Limits, int], LivenessResult]
+) -> LivenessResult:
+    """Repeat a positive search whose links filled up before faults stop, with a `search` that lengthens those too.
+
+    This comes last, because it has far more states, and would use up the budget of `search_with_growing_links`.
+    """
+    latest, seconds = result, result.seconds
+    for added in ADDED_CAPACITIES:
+        if not (latest.holds and latest.early_full_link):
+            break
+        latest = search(_limit_search(limits, latest, seconds), added)
+        seconds += latest.seconds
+        if _is_decisive(latest):
+            result = latest
+    capacity = min(filter(None, (result.full_link, result.early_full_link)), default=0)
+    return replace(result, seconds=seconds, full_link=capacity)
+
+
+def _limit_search(limits: Limits, latest: LivenessResult, spent: float) -> Limits:
+    budget = budgets.LONGER_LINKS_STATES if latest.engine == "native" else budgets.REFERENCE_LONGER_LINKS_STATES
+    return replace(limits, seconds=seconds_left(limits, spent), max_graph_states=budget)
+
+
+def _is_decisive(result: LivenessResult) -> bool:
+    """Return whether a result replaces that for shorter links.
+
+    A search that time has ended does, or the verdict would depend on the speed of the machine.
+    """
+    return result.holds is not None or result.stopped in (Status.TIME, Status.CANCELLED)

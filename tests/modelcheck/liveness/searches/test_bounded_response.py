@@ -7,7 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.liveness.check import check_liveness
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
 from oneleader.modelcheck.liveness.results import BoundedResponseResult, Reason
@@ -312,15 +314,15 @@ def test_summary_qualifies_a_worst_case_with_a_full_link(tmp_path: Path) -> None
     )
     result = run_cli("check", tmp_path / "pings.elect", "--engine", "python", "--json")
     (search,) = json.loads(result.stdout)["explorations"]
-    assert (result.returncode, search["future"][0]["full_link"]) == (0, 5)
+    assert (result.returncode, search["future"][0]["full_link"]) == (0, 16)
     output = run_cli("check", tmp_path / "pings.elect", "--engine", "python").stdout
-    assert "is_heard: if no link holds more than 5 messages" in output.splitlines()[-1]
+    assert "is_heard: if no link holds more than 16 messages" in output.splitlines()[-1]
 
 
 DAMPED = """\
 protocol damped
 process service:
-    granted: bool = false
+    durable granted: bool = false
 process worker:
     misses: int 0..6 = 0
     working: bool = false
@@ -362,3 +364,14 @@ def test_slowest_run_heals_its_partition_before_faults_stop() -> None:
     assert result.latest == 14_000
     assert result.trace.steps[result.trace.calm - 1].step.kind is StepKind.HEAL
     assert confirm_violation(result.trace, result.claim) == result.trace.violation
+
+
+@pytest.mark.usefixtures("quickly_compiled")
+@engines
+def test_link_that_fills_before_faults_stop_grows_too(native: bool) -> None:
+    of = model(DAMPED.replace("partition", "crash of service"), "1 service, 1 worker, channel <= 2")
+    first = check_bounded_response(of, claim_of(of, "works"), Limits(), native=native)
+    assert (first.holds, first.early_full_link) == (True, 2)
+    (result,) = check_liveness(of, Limits(), ALL, native=native)
+    assert result.is_violated
+    assert result.trace is None or confirm_violation(result.trace, result.claim) == result.trace.violation
