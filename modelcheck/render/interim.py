@@ -10,9 +10,10 @@ from oneleader.modelcheck.render.layout import join_words
 from oneleader.modelcheck.render.report import describe_bounds
 from oneleader.modelcheck.search.answers import report_unstarted
 from oneleader.modelcheck.search.schedule.record import Record
-from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
+from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.semantics.properties import list_checked_properties
 
 GRADES = (Answer.HOLDS.value, "only safety holds", "only tested", "not decided")
 
@@ -61,7 +62,7 @@ def describe_known_sizes(verdicts: Sequence[Verdict], walked: Sequence[Model]) -
     unstarted = [report_unstarted(model) for verdict in verdicts for model in verdict.skipped_models]
     for search in sorted((*searches, *unstarted), key=lambda search: search.model.sizes):
         if not search.model.for_proofs:
-            evidence = [search.answer is Answer.HOLDS, search.is_safe, search.model.sizes in tested, True]
+            evidence = [search.answer is Answer.HOLDS, _has_safety(search), search.model.sizes in tested, True]
             grades[_name_cluster(search)] = max(grades.get(_name_cluster(search), 0), evidence.index(True))
     conditions = describe_conditions([search for search in searches if grades.get(_name_cluster(search)) == 0])
     parts = []
@@ -69,6 +70,14 @@ def describe_known_sizes(verdicts: Sequence[Verdict], walked: Sequence[Model]) -
         if sizes := merge_sizes(cluster for cluster, own in grades.items() if own == grade):
             parts.append(f"{text} for {join_words(sizes)}" + (f" ({conditions})" if conditions and not grade else ""))
     return "; ".join(parts) if any(grade < len(GRADES) - 1 for grade in grades.values()) else ""
+
+
+def _has_safety(search: Exploration) -> bool:
+    """Return whether safety holds, and has not been withdrawn for lack of a search with longer links."""
+    names = {item.name for item in list_checked_properties(search.model) if item.is_violation}
+    return search.is_safe and all(
+        item.result is not Result.UNDECIDED for item in search.properties if item.name in names
+    )
 
 
 def _name_cluster(search: Exploration) -> str:

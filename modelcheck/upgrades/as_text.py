@@ -80,6 +80,8 @@ def state_answer(upgrade: Upgrade, old: str, new: str) -> str:
         lowest, real = (describe_bounds(own.rolling.decisive.model) for own in (smaller, upgrade))
         known = f"{_describe_answer(smaller, old, new)} {lowest}{format_condition(smaller.needs)}"
         answer, needs = f"{known}; the time was up, so the answer for {real} is unknown", ()
+    elif upgrade.has_lowest_bounds:
+        answer += f"; there was time to check only {describe_bounds(upgrade.rolling.decisive.model)}"
     limit = "; this is about the specs only, because no package can be generated" if upgrade.obstacle else ""
     losses = describe_discarded(upgrade.rolling.mixed.succession, has_rollback=upgrade.back is not None)
     return f"{old} -> {new}: {answer}{format_condition(needs)}{limit}{losses and '; '}{losses}"

@@ -58,7 +58,9 @@ class ScenarioResult:
 
     @property
     def answer(self) -> Answer:
-        return self.decisive.answer
+        # Ctrl-C may have come after the searches, but before the checks of their translation.
+        is_unconfirmed = self.verdict.is_interrupted and self.decisive.answer is Answer.HOLDS
+        return Answer.UNKNOWN if is_unconfirmed else self.decisive.answer
 
     @property
     def trace(self) -> Trace | None:
@@ -102,6 +104,8 @@ class Upgrade:
     """Such a cluster among the sizes that the user has left out."""
     smaller: Upgrade | None = None
     """The results within the lowest bounds, if the time was up before those within the real ones."""
+    has_lowest_bounds: bool = False
+    """Whether these are such results themselves, because they have a violation."""
 
     @property
     def not_decided(self) -> list[str]:
@@ -199,6 +203,7 @@ def check_smallest_first(
     if run.seconds_left == math.inf or not can_lower:
         return check(world)
     smaller = check(replace(world, max_bound=LOWEST_BOUND))
+    smaller = replace(smaller, has_lowest_bounds=smaller.answer is Answer.VIOLATED)
     is_interrupted = any(result.verdict.is_interrupted for result in smaller.scenarios)
     if is_interrupted or (run.is_expired and smaller.answer is not Answer.HOLDS):
         return smaller

@@ -5,19 +5,28 @@ import math
 import shlex
 import time
 from contextlib import nullcontext
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
+from oneleader import api
 from oneleader.cli.checking import check
 from oneleader.cli.nodes import upgrade
 from oneleader.cli.reporting import build, report
-from oneleader.modelcheck.search.schedule import attempts
+from oneleader.modelcheck.liveness.results import TimelyResult
+from oneleader.modelcheck.render.interim import describe_known_sizes
+from oneleader.modelcheck.search.random_runs import timely_runs
+from oneleader.modelcheck.search.schedule import attempts, conclusions
+from oneleader.modelcheck.search.schedule.stages import walks
+from oneleader.modelcheck.search.table import Mark
 from oneleader.report.checker import Checker
 from oneleader.report.time_limit import TimeLimit
 from oneleader.report.verify import parse_report
 from tests.cli.elections import SOUND
 from tests.compiler import needs_compiler
+from tests.modelcheck.search.advice.test_coverage_gaps import CROWD, TRIO
+from tests.modelcheck.search.safety.test_full_links import STANDBY
 from tests.support.commands import run_cli
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
@@ -146,3 +155,82 @@ def test_reader_confirms_a_report_whose_checks_ran_out_of_time(slow, stages, mon
     is_author = False
     result = run_cli("report", "--check", "my.html", "--jobs", "1")
     assert result.returncode == 0, result.stdout
+
+
+@pytest.mark.usefixtures("default_walks")
+@pytest.mark.parametrize("nodes", [3, 5])
+def test_simulation_that_has_spent_its_share_gets_the_time_that_is_left(nodes, stages, monkeypatch):
+    def find_stalls(model, claims, _steps, check, *_, **__):
+        stages.now += 15 * (model.sizes == (nodes,) and model.sizes not in simulated)
+        simulated.append(model.sizes)
+        check()
+        return [TimelyResult(model, claim, 1) for claim in claims]
+
+    simulated = []
+    monkeypatch.setattr(timely_runs, "find_stalls", find_stalls)
+    monkeypatch.setattr(walks, "find_walk_violation", lambda *_: None)
+    protocol = api.parse(SPEC.replace("4 nodes", "2 nodes"))
+    limited, unlimited = (api.check(protocol, jobs=1, seconds=seconds) for seconds in (60, None))
+    assert limited.exit_status == 0
+    assert [search.timely for search in limited.findings.explorations] == [
+        search.timely for search in unlimited.findings.explorations
+    ]
+
+
+@pytest.mark.usefixtures("default_walks")
+def test_simulation_that_has_spent_its_cpu_budget_has_the_same_answer_under_a_limit(stages, monkeypatch):
+    def find_stalls(_model, _claims, _steps, check, *_, **__):
+        stages.now += 1
+        spent.append(100)
+        check()
+
+    spent = []
+    monkeypatch.setattr(time, "process_time", lambda: sum(spent))
+    monkeypatch.setattr(timely_runs, "find_stalls", find_stalls)
+    monkeypatch.setattr(walks, "find_walk_violation", lambda *_: None)
+    Path("my.elect").write_text(SPEC.replace("4 nodes", "2 nodes"))
+    result = run_cli("check", "my.elect", "--jobs", "1")
+    assert (result.returncode, len(spent)) == (0, 2)
+    assert "realistic timing" in result.stdout
+
+
+def test_code_that_an_unfinished_check_may_reach_is_not_vacuous(stages, monkeypatch):
+    def time_stage(name, subject, run):
+        stages.now += 3600 * (name == "coverage")
+        return lambda _: None
+
+    monkeypatch.setattr(conclusions, "time_stage", time_stage)
+    Path("my.elect").write_text(CROWD + TRIO)
+    result = run_cli("check", "my.elect", "--jobs", "1")
+    assert result.returncode == 3, result.stdout
+
+
+def test_unfinished_check_does_not_claim_a_size_whose_links_were_too_short(stages):
+    text = STANDBY.replace("small: 1 primary, 1 backup", "small:\n    1 primary, 1 backup\n    1 primary, 2 backups")
+    stages.slow = lambda _, subject: "2 backups" in subject
+    result = api.check(api.parse(f"{text}\nrecovers can_go_on: true\n"), jobs=1, seconds=60)
+    assert result.table.get_cell("no_split_brain", (1, 1)).mark is Mark.UNKNOWN
+    assert not describe_known_sizes(result.verdicts, ())
+
+
+def test_interrupted_upgrade_does_not_pass_with_the_lowest_bounds(monkeypatch):
+    def interrupt(_run):
+        raise KeyboardInterrupt
+
+    Path("my.elect").write_text(SPEC.replace("2, 3 nodes, term <= 1", "2 nodes, term <= 2"))
+    monkeypatch.setattr(conclusions, "wait_for_checks", interrupt)
+    result = run_cli("upgrade", "my.elect", "my.elect", "--no-back", "--jobs", "1")
+    assert result.returncode == 3, result.stdout
+
+
+def test_upgrade_that_fails_within_the_lowest_bounds_names_them_if_the_time_is_up(stages, monkeypatch):
+    def check_upgrade(old, new, world, original=upgrade.check_upgrade, **options):
+        result = original(old, new, world, **options)
+        stages.now += 3600
+        return replace(result, disjoint_quorums="9 nodes")
+
+    Path("my.elect").write_text(SPEC.replace("2, 3 nodes, term <= 1", "2 nodes, term <= 2"))
+    monkeypatch.setattr(upgrade, "check_upgrade", check_upgrade)
+    result = run_cli("upgrade", "my.elect", "my.elect", "--no-back", "--jobs", "1")
+    assert result.returncode == 1
+    assert "term <= 1" in result.stdout.splitlines()[-1], result.stdout

@@ -48,18 +48,32 @@ def judge_coverage(protocol: Protocol, check: Check, verdict: Verdict, options: 
     run = replace(options.run, cache=NO_CACHE).quiet()
     options = replace(options.with_run(run), checkpoint_directory=None, distribution=None)
     probed = _state_as_reachable(protocol, gaps)
+    is_sampled = False
     with suppress(*STOP_ERRORS):  # The verdict is returned with whatever has been found so far.
         for name, outcome in _sample_declared_checks(probed, verdict, options):
             reached = gaps - elsewhere.keys() - _find_uncovered(protocol, [outcome])
             elsewhere |= dict.fromkeys(reached, f"in the check `{name}`")
             if gaps <= elsewhere.keys():
                 break
+        is_sampled = not run.is_expired
         brief = options.with_run(run.within_cpu(BLOCKING_BOUNDS_SECONDS).limit_optimization(QUICKLY_COMPILED))
         for row in check.rows:
             _probe_row(probed, row, brief, gaps - elsewhere.keys(), blocking_bounds)
     if is_narrowed:
-        return _remove_gaps(verdict, elsewhere | {item: f"with {text}" for item, text in blocking_bounds.items()}, {})
-    return _remove_gaps(verdict, elsewhere, blocking_bounds)
+        judged = _remove_gaps(verdict, elsewhere | {item: f"with {text}" for item, text in blocking_bounds.items()}, {})
+        return judged if is_sampled and not run.is_expired else _withdraw_gaps(judged)
+    judged = _remove_gaps(verdict, elsewhere, blocking_bounds)
+    return judged if is_sampled or len(protocol.checks) < 2 else _withdraw_gaps(judged)
+
+
+def _withdraw_gaps(verdict: Verdict) -> Verdict:
+    """Return a verdict that is unknown instead of vacuous, because the search for an excuse was stopped."""
+    is_violated = any(search.answer is Answer.VIOLATED for search in verdict.explorations)
+    if is_violated or verdict.answer is not Answer.VIOLATED:
+        return verdict
+    coverage = replace(verdict.coverage, missing=(), unwitnessed=(), stopped_by=(), complete=False)
+    reason = "a part of the spec is never reached, and the search for it with other sizes or bounds did not finish"
+    return replace(verdict, coverage=coverage, answer=Answer.UNKNOWN, reason=reason)
 
 
 def _remove_gaps(

@@ -55,6 +55,7 @@ def correct_for_full_link(search: Exploration, check: Check, options: Options) -
     if is_stated:
         return _add_condition(search, model.channel)
     try:
+        options.run.check()
         longer = _search_longest_links(search, options)
     except STOP_ERRORS as error:
         return _report_stop(search, Status.from_error(error), options)

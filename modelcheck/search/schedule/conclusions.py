@@ -99,7 +99,11 @@ class Conclusions:
             if not has_reason and (waiting := [entry for entry in group if entry.is_open]):
                 self._agenda.record.stop(waiting[0], status, options.run)
             verdict = self._build(group, status)
-            self._publish(verdict if status is Status.CANCELLED else self._confirm(verdict, options))
+            if status is not Status.CANCELLED:
+                # There is no time for longer links, so a size that needs them is withdrawn.
+                verdict = account_for_full_links(verdict, self._request.checks[len(self.verdicts)], options)
+                verdict = self._confirm(verdict, options)
+            self._publish(verdict)
 
     def _account_for_tests(self, status: Status | None, options: Options) -> None:
         """Note the tests that have not run. If the user has cut them short, a strict request is unknown."""
@@ -107,7 +111,7 @@ class Conclusions:
         if not self.verdicts or self.verdicts[-1].answer is not Answer.HOLDS:
             return
         models = (entry.model for entry in self._agenda.record.entries)
-        lacks_timely_runs = request.allows_timely_runs and walks.timely_passes < 2
+        lacks_timely_runs = request.allows_timely_runs and len(walks.timely_passes) < 2
         lacks_walks = request.walks is not None and not walks.has_finished
         is_unfinished = lacks_walks or (lacks_timely_runs and any(map(list_timely_properties, models)))
         has_time_limit = options.limits.seconds or options.run.seconds_left < math.inf

@@ -104,6 +104,13 @@ def _may_test_timers(agenda: Agenda) -> bool:
     return has_claims and agenda.request.allows_timely_runs and agenda.walks.within is None
 
 
+def _has_unfinished_simulation(agenda: Agenda, *, is_small: bool) -> bool:
+    """Return whether a strict request lacks a pass of the timely runs, which has spent its share of the time limit."""
+    has_deadline = agenda.request.options.run.seconds_left < math.inf
+    is_needed = agenda.request.is_strict and is_small not in agenda.walks.timely_passes
+    return has_deadline and is_needed and _may_test_timers(agenda)
+
+
 def _has_unclassified_stall(agenda: Agenda) -> bool:
     """Return whether a strict request should end now. Properties that the user has named are searched in any case."""
     return agenda.request.is_strict and bool(agenda.walks.stalls) and not _asks_only_liveness(agenda)
@@ -265,6 +272,10 @@ COMPLETION: Plan = (
     ),
     Round(_select_all, (LIVENESS,), is_parallel=True, must_finish=True),
     replace(WALKS, name="remaining random walks", applies=_has_unfinished_walks, runs_ahead=False),
+    *(
+        replace(stage, name=f"remaining {stage.name}", applies=partial(_has_unfinished_simulation, is_small=is_small))
+        for stage, is_small in ((SMALL_TIMELY_RUNS, True), (replace(LARGE_TIMELY_RUNS, runs_ahead=False), False))
+    ),
 )
 """The stages that decide every question that is still open."""
 

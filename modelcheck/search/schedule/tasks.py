@@ -90,7 +90,7 @@ class WalkFindings:
         tested: The models in which they have found no violation.
         within: A violation in a model of the record, which a small search may still find with a shorter run.
         failures: The reasons why some models were not walked.
-        timely_passes: How many of their two passes, for small and for large clusters, the timely runs have finished.
+        timely_passes: The passes of the timely runs that no time limit has cut short. True is that of small clusters.
         timely: The results of the timely runs, other than a dead end.
         stalls: The runs of those results that have one.
         ends_at_stall: Whether no further search is needed to classify the stalls.
@@ -101,7 +101,7 @@ class WalkFindings:
     within: WalkViolation | None = None
     beyond: WalkViolation | None = None
     failures: list[str] = field(default_factory=list)
-    timely_passes: int = 0
+    timely_passes: set[bool] = field(default_factory=set)
     timely: list[TimelyResult] = field(default_factory=list)
     stalls: list[WalkViolation] = field(default_factory=list)
     ends_at_stall: bool = False

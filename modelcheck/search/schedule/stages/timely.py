@@ -8,8 +8,9 @@ from itertools import dropwhile, takewhile
 
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.budgets import SMALL_SIZE
-from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.liveness.check import has_deadline
+from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkTarget, plan_timely_runs, spread_assignments
 from oneleader.modelcheck.search.safety.exploration import report_bad_initial_state
@@ -18,21 +19,37 @@ from oneleader.modelcheck.search.schedule.tasks import Agenda
 from oneleader.modelcheck.semantics.model import Model
 
 TIME_SHARE = 0.15
-"""The most of the user's remaining time that each pass may take from the searches."""
+"""The most of the user's remaining time that each pass may take while a search is still open."""
 
 
 def run_small_clusters(agenda: Agenda, options: Options) -> Sequence[FinishedSearch]:
-    targets = takewhile(_is_small, _plan(agenda, options))
-    return _test_deadlines(agenda, options, is_small=True) or _run(targets, agenda, options)
+    return _run_pass(takewhile(_is_small, _plan(agenda, options)), agenda, options, is_small=True)
 
 
 def run_large_clusters(agenda: Agenda, options: Options) -> Sequence[FinishedSearch]:
-    targets = dropwhile(_is_small, _plan(agenda, options))
-    return _test_deadlines(agenda, options, is_small=False) or _run(targets, agenda, options)
+    return _run_pass(dropwhile(_is_small, _plan(agenda, options)), agenda, options, is_small=False)
 
 
-def _is_small(target: WalkTarget) -> bool:
-    return max(target.model.sizes) <= SMALL_SIZE
+def _run_pass(
+    targets: Iterable[WalkTarget], agenda: Agenda, options: Options, *, is_small: bool
+) -> Sequence[FinishedSearch]:
+    """Run a pass, or repeat one that a time limit has cut short. Its earlier results remain only if they have a run."""
+    walks = agenda.walks
+    walks.timely[:] = (item for item in walks.timely if item.trace is not None or _is_small(item) != is_small)
+    try:
+        violated = _test_deadlines(agenda, options, is_small=is_small) or _run(targets, agenda, options)
+    except OutOfTimeError:
+        if options.run.cpu_seconds_left <= 0:  # It would have ended here without a time limit too.
+            walks.timely_passes.add(is_small)
+        raise
+    walks.timely_passes.add(is_small)
+    if is_small:  # A repeated pass comes after that of the large clusters.
+        walks.timely.sort(key=_is_small, reverse=True)
+    return violated
+
+
+def _is_small(item: WalkTarget | TimelyResult) -> bool:
+    return max(item.model.sizes) <= SMALL_SIZE
 
 
 def _plan(agenda: Agenda, options: Options) -> Iterator[WalkTarget]:
@@ -44,7 +61,10 @@ def _plan(agenda: Agenda, options: Options) -> Iterator[WalkTarget]:
 def _limit(agenda: Agenda, options: Options) -> RunContext:
     """Return the limits of a pass. A strict verdict is unknown unless it finishes, so it gets the whole CPU budget."""
     run = replace(options.run, pending=None)
-    run = run.within(TIME_SHARE * run.seconds_left) if agenda.request.is_strict else run.take_share(TIME_SHARE)
+    if not agenda.request.is_strict:
+        run = run.take_share(TIME_SHARE)
+    elif any(entry.is_open for entry in agenda.record.entries):
+        run = run.within(TIME_SHARE * run.seconds_left)
     return run.within(options.limits.seconds or None)
 
 
@@ -93,7 +113,6 @@ def _run(targets: Iterable[WalkTarget], agenda: Agenda, options: Options) -> tup
             agenda.note_violation(found)
         if request.is_strict and walks.ends_at_stall:
             break
-    walks.timely_passes += 1
     request.on_timely(walks.timely)
     return ()
 
