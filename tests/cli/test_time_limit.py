@@ -206,7 +206,8 @@ def test_code_that_an_unfinished_check_may_reach_is_not_vacuous(stages, monkeypa
 
 
 def test_unfinished_check_does_not_claim_a_size_whose_links_were_too_short(stages):
-    text = STANDBY.replace("small: 1 primary, 1 backup", "small:\n    1 primary, 1 backup\n    1 primary, 2 backups")
+    rows = "".join(f"\n    1 primary, {count} backup{'s' * (count > 1)}" for count in (1, 2, 3))
+    text = STANDBY.replace("small: 1 primary, 1 backup", f"small:{rows}")
     stages.slow = lambda _, subject: "2 backups" in subject
     result = api.check(api.parse(f"{text}\nrecovers can_go_on: true\n"), jobs=1, seconds=60)
     assert result.table.get_cell("no_split_brain", (1, 1)).mark is Mark.UNKNOWN
