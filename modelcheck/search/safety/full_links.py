@@ -49,7 +49,7 @@ def account_for_full_links(verdict: Verdict, check: Check, options: Options) -> 
 def correct_for_full_link(search: Exploration, check: Check, options: Options) -> Exploration:
     """Return one result of a check, corrected in the same way."""
     model = search.model
-    if not (model.protocol.timed and search.is_safe and not search.is_proved and _fills_link(search)):
+    if not _may_depend_on_links(search):
         return search
     is_stated = model.channel != DEFAULT_CHANNEL or all(row.channel for row in check.rows if model.sizes in row.sizes)
     if is_stated:
@@ -71,6 +71,19 @@ def correct_for_full_link(search: Exploration, check: Check, options: Options) -
         return _add_condition(search, capacity)
     undecided = _withdraw(search, f"a full link can stop time at channel <= {capacity}")
     return replace(undecided, full_link=capacity, has_stopped_time=True)
+
+
+def state_full_links(verdict: Verdict) -> Verdict:
+    """Return a verdict that a violation has ended before any longer links, with its own links as a condition."""
+    searches = (
+        _add_condition(search, search.model.channel) if _may_depend_on_links(search) else search
+        for search in verdict.explorations
+    )
+    return replace(verdict, explorations=tuple(searches))
+
+
+def _may_depend_on_links(search: Exploration) -> bool:
+    return bool(search.model.protocol.timed) and search.is_safe and not search.is_proved and _fills_link(search)
 
 
 def _search_longest_links(search: Exploration, options: Options) -> Exploration | None:

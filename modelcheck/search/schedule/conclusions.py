@@ -12,7 +12,7 @@ from oneleader.modelcheck.liveness.check import list_timely_properties
 from oneleader.modelcheck.search.combine import build_verdict
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.random_runs.witnesses import complete_coverage
-from oneleader.modelcheck.search.safety.full_links import account_for_full_links
+from oneleader.modelcheck.search.safety.full_links import account_for_full_links, state_full_links
 from oneleader.modelcheck.search.schedule.evidence import FinishedSearch
 from oneleader.modelcheck.search.schedule.record import Entry
 from oneleader.modelcheck.search.schedule.tasks import Agenda
@@ -82,8 +82,8 @@ class Conclusions:
         del self.verdicts[index:]
         reason = f"not finished, because the check {self._request.checks[index].name} is violated"
         for group in self._agenda.groups[len(self.verdicts) : index]:  # The JSON keeps the positions of the checks.
-            self._publish(replace(self._build(group, status), answer=Answer.UNKNOWN, reason=reason))
-        verdict = self._build(self._agenda.groups[index], status)
+            self._publish(replace(state_full_links(self._build(group, status)), answer=Answer.UNKNOWN, reason=reason))
+        verdict = state_full_links(self._build(self._agenda.groups[index], status))
         self._request_constants_check(verdict, options)  # A caller may wait for it, and then state what holds.
         self._publish(verdict)
 

@@ -58,3 +58,7 @@ def test_remaining_full_link_is_a_condition(check, tmp_path, changes, capacity):
 @pytest.mark.usefixtures("default_walks")
 def test_walks_use_long_links_even_if_the_check_states_short_ones(check):
     assert check(STATED, options=("--strict",))[0] == VIOLATED
+
+
+def test_full_link_is_a_condition_if_a_liveness_violation_ends_the_check(check):
+    assert check(("safety no_split", "recovers leads: exists p in primary: p.active\nsafety no_split")) == (VIOLATED, 2)
