@@ -241,7 +241,7 @@ class Process(Generic[StateT, MessageT]):
     outputs: tuple[str, ...] = ()
     """The variables that the application reads."""
     shifts_terms: bool = False
-    """Whether `tokens-above` applies, and the spec only compares terms and adds constants to them."""
+    """Whether the election is the same from any first term, if only the term and its copies are raised."""
     may_overlap: bool = False
     """Whether the spec accepts two leaders at once."""
     checked_timers: tuple[str, ...] = ()

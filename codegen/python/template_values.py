@@ -71,7 +71,7 @@ class RuntimeSupport:
         skipping: The variables for the term and the vote, if the members change and a node may skip terms.
         restored: The declared variables whose values must be confirmed before a node rejoins.
         raised: The term and its copies, if a node may skip terms although no variable is proved to hold its vote.
-        shifts_terms: Whether a node may skip terms, and the spec only compares them and adds constants to them.
+        shifts_terms: Whether the election is the same from any first term, if only the term and its copies are raised.
     """
 
     unmet: str = "the spec meets the obligations of leader leases"

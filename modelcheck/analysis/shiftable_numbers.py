@@ -17,7 +17,7 @@ from __future__ import annotations
 
 import math
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache, partial
 from typing import assert_never
@@ -93,11 +93,12 @@ def find_epochs(model: Model) -> tuple[Epoch, ...]:
     return tuple(sorted(epochs, key=lambda epoch: epoch.variables)[:MAX_EPOCHS])
 
 
-def is_only_compared(protocol: Protocol, variable: str) -> bool:
-    """Return whether the steps of a spec treat all values of one of its leader's variables alike."""
+def can_shift(protocol: Protocol, variables: Collection[str]) -> bool:
+    """Return whether adding one amount to these variables of all leaders maps each run of a spec to another one."""
     assert protocol.leader is not None
-    flows = _trace_steps(protocol)
-    return flows.root(("variable", protocol.leader.kind, variable)) in flows.shiftable()
+    shifted = {("variable", protocol.leader.kind, name) for name in variables}
+    groups = _trace_steps(protocol).shiftable().values()
+    return any({place for place in group if place[0] == "variable"} == shifted for group in groups)
 
 
 def _build_flow_graph(model: Model) -> _FlowGraph:

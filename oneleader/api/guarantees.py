@@ -11,7 +11,7 @@ from enum import Enum
 from typing import TYPE_CHECKING
 
 from oneleader.api.generability import find_generation_obstacle
-from oneleader.modelcheck.analysis.shiftable_numbers import is_only_compared
+from oneleader.modelcheck.analysis.shiftable_numbers import can_shift
 from oneleader.modelcheck.proof.search.guarantees.prove import prove_guarantees
 from oneleader.modelcheck.proof.trusted.runtime_models.basis import find_roles
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import describe_confirmations, describe_unmet
@@ -154,5 +154,5 @@ def check_runtime_support(protocol: Protocol, *, is_upgrade: bool = False, jobs:
     elif not changes_members(protocol) or lease is None or lease.unmet:
         basis = lease.basis if lease is not None and lease.unmet in ("", UPGRADE_UNMET) else None
         support = replace(support, raised=list_skipped_variables(protocol, basis))
-    skipped = support.rejoining or support.skipping or support.raised
-    return replace(support, shifts_terms=bool(skipped) and is_only_compared(protocol, skipped[0]))
+    terms = (support.rejoining or support.skipping or ())[:1] or support.raised
+    return replace(support, shifts_terms=bool(terms) and can_shift(protocol, terms))

@@ -26,7 +26,7 @@ class ConfigNote(msgspec.Struct, frozen=True, array_like=True, tag="runs"):
     timers: tuple[tuple[str, float, float], ...] = ()
     """The name of each timer, with its shortest and longest duration in seconds."""
     longest_lease: float | None = None
-    """The setting `longest-lease` in seconds. Releases before 0.10.0 neither send nor read it."""
+    """The setting `longest-lease` in seconds, if the node may grant locks. Releases before 0.10.0 ignore it."""
 
 
 RUNS = msgspec.msgpack.Decoder(ConfigNote)
@@ -36,7 +36,12 @@ class ConsistencyChecker:
     """Compares each peer's configuration with this node's, and calls `warn` once for each problem."""
 
     def __init__(
-        self, me: Name, timers: Mapping[str, Timer], longest_lease: float, random: Random, warn: Callable[[str], None]
+        self,
+        me: Name,
+        timers: Mapping[str, Timer],
+        longest_lease: float | None,
+        random: Random,
+        warn: Callable[[str], None],
     ) -> None:
         self._me, self._longest_lease = me, longest_lease
         self.longest_leases: dict[Name, float] = {}
@@ -87,7 +92,7 @@ class ConsistencyChecker:
             self.longest_leases.pop(peer, None)
             return
         self.longest_leases[peer] = theirs
-        if theirs != self._longest_lease:
+        if self._longest_lease not in (None, theirs):
             self._warn_once(
                 peer,
                 f"{peer} has a `longest-lease` of {theirs:g} s, and {self._me} of {self._longest_lease:g} s. Until all "

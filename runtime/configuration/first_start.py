@@ -43,7 +43,7 @@ def _has_data(process: Process[Any, Any]) -> bool:
     """Return whether a second start would erase more than the term and the vote."""
     election = process.rejoining or process.skipping
     rebuilt = () if election is None else (election.term, election.vote, *election.copies)
-    return not process.loses_disks and any(name not in rebuilt for name in process.durable)
+    return not process.loses_disks and any(name not in (*rebuilt, *process.given) for name in process.durable)
 
 
 def _validate_first_start(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> None:

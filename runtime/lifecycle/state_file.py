@@ -18,6 +18,7 @@ from oneleader.runtime.cluster import address_book, admission, removals
 from oneleader.runtime.cluster.state_migration import describe_predecessor_state
 from oneleader.runtime.configuration.old_constants import bind_old_constants
 from oneleader.runtime.configuration.settings import Settings
+from oneleader.runtime.coordination.drivers.hosted_table import MAX_TERM
 from oneleader.runtime.lease import layer, mode
 from oneleader.runtime.persistence.database import APPLICATION_ID
 from oneleader.runtime.persistence.errors import ForeignStateError, StorageError, describe_corruption
@@ -77,7 +78,7 @@ def open_state(
             after_loss=after_loss,
             inherited=predecessor,
             previous_spec=previous_spec,
-            validate=partial(_decode_fields, process),
+            validate=partial(_validate_fields, settings, process),
             measure_age=rollback_detection.measure_age,
         )
     except (msgspec.DecodeError, KeyError) as error:
@@ -95,6 +96,19 @@ def _require_safe_bootstrap(settings: Settings) -> None:
         raise ForeignStateError(
             f'{settings.config.state} does not exist, and with `bootstrap = "quorum"`, nodes that lose their disks '
             "could start a second cluster. Remove that line"
+        )
+
+
+def _validate_fields(settings: Settings, process: Process[Any, Any], fields: Mapping[str, bytes]) -> None:
+    """Raise `ForeignStateError` if the term is too high for the setting `locks`, or as `_decode_fields` does."""
+    _decode_fields(process, fields)
+    election = process.rejoining or process.skipping
+    if settings.config.locks is None or election is None or election.term not in fields:
+        return
+    if (term := fields_of(process).decoders[election.term](fields[election.term])) > MAX_TERM:
+        raise ForeignStateError(
+            f"locks: a lock's token contains the term, which must be at most {MAX_TERM}, but {settings.config.state} "
+            f"has the term {term}. Remove `locks`, and grant locks from a new cluster that has this setting"
         )
 
 

@@ -32,6 +32,11 @@ class Abstainer:
         if self.get_term() < max(floor, self.lowest_term):
             self.abstain(floor)
 
+    def shift(self, floor: int) -> None:
+        """Move a founder's initial state to a term above `floor` and `lowest_term`, and change nothing else."""
+        if term := max(floor, self.lowest_term):
+            self._resume(dict.fromkeys((self._variables.term, *self._variables.copies), self.get_term() + term + 1))
+
     def abstain(self, term: int, restored: Mapping[str, Any] | None = None) -> None:
         """Restart the replica in `term`, with a vote for itself and the `restored` values, all in one write."""
         variables, term = self._variables, max(term, self.lowest_term)
@@ -40,7 +45,9 @@ class Abstainer:
             term += 1  # Nothing keeps a node from leading in the term in which it starts.
         else:
             durable[variables.vote] = self._replica.me
-        durable |= dict.fromkeys((variables.term, *variables.copies), term)
+        self._resume(durable | dict.fromkeys((variables.term, *variables.copies), term))
+
+    def _resume(self, durable: Mapping[str, Any]) -> None:
         if self._replica.failure is None:
             self._unrecorded.append((self._replica.state, msgspec.structs.replace(self._replica.state, **durable)))
         self._replica.resume(durable)

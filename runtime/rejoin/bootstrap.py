@@ -41,6 +41,7 @@ class Report(msgspec.Struct, frozen=True, array_like=True, tag="bootstrap report
     birth: int
     is_empty: bool
     founding: Founding | None = None
+    needs_command: bool = False
 
 
 class Census(msgspec.Struct, frozen=True):

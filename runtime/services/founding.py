@@ -24,7 +24,7 @@ async def found_cluster(node: Node, report: Callable[[str], None]) -> str:
     settings, admission = node.settings, node.admission
     me, cluster = settings.me, settings.config.cluster
     if admission is None or settings.config.bootstrap != "command":
-        raise InitRefusedError(f"{me} needs no `init`, because a new cluster of such nodes starts by itself")
+        raise InitRefusedError(f"{me} needs no `init`, because its settings let a new cluster start by itself")
     if node.replica.failure is not None:
         raise InitRefusedError(str(node.replica.failure))
     if settings.founders and me.number not in settings.founders:

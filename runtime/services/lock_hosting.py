@@ -116,8 +116,8 @@ class Host:
             self._history.table = self._table
             if token > MAX_TERM:
                 log.error(
-                    "%s cannot grant locks, because its term %d exceeds %d. Start over with `locks` set "
-                    "on all members, so that the terms do not come from the clock",
+                    "%s cannot grant locks, because its term %d exceeds %d. Grant them from a new "
+                    "cluster that has `locks` from its first start",
                     self._node.settings.me,
                     token,
                     MAX_TERM,

@@ -36,7 +36,7 @@ def test_combination_elects_again_after_every_crash(seed):
     with load_modules(spec, {module.name: module.text for module in generate_package(spec)}) as modules:
         kinds = {"node": modules["node"].PROCESS}
         config = {"cluster": "c", "state": "state", "members": MEMBERS, **read_settings(*recipes)}
-        settings = load_settings(config, kinds, "node1")
+        settings = load_settings(config | {"exclusive": False}, kinds, "node1")
         # The cluster raises if two blocks overlap, or if two leaders have the same token.
         cluster = cluster_of(
             kinds,

@@ -230,7 +230,7 @@ def test_register_keeps_its_value_while_it_upgrades_node_by_node_and_rolls_back(
         for value, (package, name) in enumerate(itertools.product((new, old), nodes.packages), 42):
             nodes.restart(name, package)
             entry = read()
-            assert entry["value"] == value
-            tokens.append(entry["token"])
+            assert entry["entry"]["value"] == str(value)
+            tokens.append(int(entry["token"]))
             write(value + 1)
     assert tokens == sorted(tokens) and tokens[-1] < 1000

@@ -137,7 +137,7 @@ def test_demo_rejects_invalid_options(arguments: tuple[str, ...], told: str, tmp
 
 def test_demo_aborts_when_node_fails_to_start(tmp_path: Path) -> None:
     package = tmp_path / "refuses"
-    module = package / "runtime" / "at_work.py"
+    module = package / "__main__.py"
     module.parent.mkdir(parents=True)
     module.write_text("import sys\nprint('no', file=sys.stderr)\nsys.exit(2)\n", encoding="utf-8")
     with pytest.raises(ExceptionGroup) as found:

@@ -61,14 +61,16 @@ def test_wiped_node_is_alive_but_not_ready_until_it_has_rejoined(tmp_path: Path)
         assert eventually(lambda: cluster.leader(above=token), "another leader")[0] != leader
 
 
-def test_cluster_bootstraps_with_node_down_and_admits_it_later(tmp_path: Path) -> None:
+def test_cluster_bootstraps_only_with_its_last_member(tmp_path: Path) -> None:
     cluster = Nodes(COMMAND, tmp_path)
     try:
         cluster.start(1)
         cluster.start(2)
-        leader, token = eventually(cluster.leader, "a leader of two")
+        eventually(lambda: ((cluster.status(1) or {}).get("rejoining") or {}).get("waiting_for") == ["node3"])
+        assert cluster.leader() is None
         cluster.start(3)
-        eventually(lambda: has_heard_both_peers(cluster), "a third node that takes part")
+        leader, token = eventually(cluster.leader, "a leader")
+        eventually(lambda: all(cluster.status(number)["state"]["term"] >= token for number in cluster.running))
         cluster.kill(leader)
         eventually(lambda: cluster.leader(above=token), "a leader with the vote of the third")
     finally:

@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from oneleader.codegen.python.package import generate_package
+from oneleader.codegen.python.template_values import RuntimeSupport
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.typecheck import load
 from tests.cli.nodes.nodes_support import Nodes, nodes
@@ -31,7 +32,7 @@ SPEC = list_builtin_specs()["production_members"]
 def command(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[str, ...]:
     """What runs a node whose members may change."""
     (tmp_path / "changing").mkdir()
-    for module in generate_package(load(SPEC)[0]):
+    for module in generate_package(load(SPEC)[0], support=RuntimeSupport("")):
         (tmp_path / "changing" / module.name).write_text(module.text, encoding="utf-8")
     monkeypatch.setenv("PYTHONPATH", f"{tmp_path}:{PYTHONPATH}")
     return sys.executable, "-m", "changing"

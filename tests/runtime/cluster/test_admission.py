@@ -14,6 +14,7 @@ from oneleader.runtime.config import ConfigError, load_settings
 from oneleader.runtime.lifecycle.state_file import open_state
 from oneleader.runtime.process import Name
 from oneleader.runtime.rejoin import bootstrap, peer_registry
+from oneleader.runtime.services.founding import found_cluster
 from oneleader.runtime.storage import ForeignStateError
 from tests.runtime.cluster.admission_support import (
     ElectionWithoutRejoining,
@@ -141,6 +142,31 @@ def test_setting_has_no_effect_on_a_running_cluster_with_a_member_down(mode, tmp
             cluster.config |= {"bootstrap": mode, **CLOCK}
             await asyncio.gather(cluster.start("node1"), cluster.start("node2"))
             assert (await cluster.wait_for_leader(above=token))[1] < 1000
+
+    asyncio.run(main())
+
+
+def test_member_that_waits_for_init_keeps_the_others_from_founding(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path) as cluster:
+            await asyncio.gather(cluster.start("node1", bootstrap="command"), *map(cluster.start, ("node2", "node3")))
+            for node in cluster.nodes.values():
+                await eventually_async(lambda node=node: node.status().rejoining.waiting_for == ())
+                assert "`init`" in node.status().rejoining.reason
+            await found_cluster(cluster.nodes["node1"], print)
+            await wait_until_all_follow(cluster)
+
+    asyncio.run(main())
+
+
+def test_node_refuses_to_host_locks_with_terms_from_the_clock(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, 1) as cluster:
+            await cluster.start_all()
+            await cluster.wait_for_leader()
+            await cluster.stop("node1")
+            with pytest.raises(ForeignStateError, match=r"^locks: "):
+                await cluster.start("node1", locks="127.0.0.1:0")
 
     asyncio.run(main())
 

@@ -4,14 +4,17 @@ from dataclasses import replace
 
 import pytest
 
+from oneleader import Election
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.generated.production.node import PROCESS
-from oneleader.modelcheck.analysis.shiftable_numbers import is_only_compared
+from oneleader.generated.production.testing import Cluster
+from oneleader.modelcheck.analysis.shiftable_numbers import can_shift
 from oneleader.runtime.config import ConfigError, load_settings, settings_of
-from oneleader.runtime.process import Rejoining
+from oneleader.runtime.process import Given, Rejoining
 from tests.runtime.cluster.runbook_support import generate_files, load_spec
 
 CONFIG = {"cluster": "c", "node": "node1", "state": "state", "members": ["node1=a:1", "node2=b:1", "node3=c:1"]}
+FLAGS = dict.fromkeys(("node1", "node2", "node3"), True)
 WITH_DATA = replace(PROCESS, durable=(*PROCESS.durable, "position"))
 
 
@@ -27,6 +30,7 @@ WITH_DATA = replace(PROCESS, durable=(*PROCESS.durable, "position"))
         (WITH_DATA, {}, ("command", "clock")),
         (WITH_DATA, {"bootstrap": "all"}, ("all", "clock")),
         (replace(WITH_DATA, rejoining=Rejoining("term", "voted_for", copies=("position",))), {}, ("all", "clock")),
+        (replace(WITH_DATA, given={"position": Given(bool)}), {"given": {"position": FLAGS}}, ("all", "clock")),
         (replace(PROCESS, shifts_terms=False), {}, ("command", 0)),
         (replace(PROCESS, founders="members"), {"founders": ["node1", "node2", "node3"]}, ("command", "clock")),
         (replace(PROCESS, loses_disks=True), {}, (None, 0)),
@@ -39,10 +43,27 @@ def test_cluster_starts_by_itself_only_if_a_second_start_is_harmless(process, ke
 
 
 @pytest.mark.parametrize(
-    ("edits", "expected"), [((), True), ((("    term := term + 1\n", "    term := term + term + 1\n"),), False)]
+    ("edits", "expected"),
+    [
+        ((), True),
+        ((("    term := term + 1\n", "    term := term + term + 1\n"),), False),
+        (
+            (
+                ("process node:\n", "process node:\n    durable stood_in: nat = 0\n"),
+                ("    term := term + 1\n", "    term := term + 1\n    stood_in := term\n"),
+            ),
+            False,
+        ),
+    ],
 )
-def test_terms_come_from_the_clock_only_if_their_values_do_not_matter(edits, expected):
-    assert is_only_compared(load_spec(edits), "term") == expected
+def test_terms_come_from_the_clock_only_if_the_election_stays_the_same(edits, expected):
+    assert can_shift(load_spec(edits), ["term"]) == expected
+
+
+def test_founders_start_in_the_initial_state_of_the_spec_except_for_the_term():
+    with Cluster(3, {"tokens-above": "clock"}) as cluster, Election(cluster.config("node1")) as election:
+        state = election.call(lambda node: node.replica.state)
+        assert (state.term > 10**15, state.voted_for) == (True, None)
 
 
 def test_spec_with_actions_needs_the_setting():

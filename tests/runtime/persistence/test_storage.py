@@ -165,7 +165,7 @@ def test_nothing_is_loaded_or_stored_after_closing(tmp_path: Path) -> None:
         (replace(IDENTITY, cluster="green"), "another cluster: expected cluster `green`, found `blue`"),
         (
             replace(IDENTITY, sizes={"node": 5}),
-            "(?s)another size: expected size `5 node`, found `3 node`.*tokens-above",
+            "(?s)another size: expected size `5 node`, found `3 node`.*Change the number of nodes",
         ),
         (replace(IDENTITY, process=Name("node", 1)), "another process: expected process `node 2`, found `node 1`"),
         (replace(IDENTITY, process=Name("clerk", 0)), "another process: expected process `clerk 1`, found `node 1`"),
