@@ -7,7 +7,8 @@ from collections.abc import Iterator, Sequence
 from oneleader.modelcheck.liveness.check import has_deadline, list_timely_properties
 from oneleader.modelcheck.render.columns import describe_sizes_without_given, merge_sizes
 from oneleader.modelcheck.render.facts import Fact
-from oneleader.modelcheck.render.layout import join_words
+from oneleader.modelcheck.render.layout import count, join_words
+from oneleader.modelcheck.search.outage_figures import count_given_up
 from oneleader.modelcheck.search.verdict import Exploration, list_stalls, list_timely_results
 from oneleader.spec.protocol import PropertyKind
 
@@ -23,7 +24,7 @@ def describe_timely_tests(explorations: Sequence[Exploration]) -> Iterator[str]:
 
 
 def list_untested(explorations: Sequence[Exploration]) -> Iterator[Fact]:
-    """Yield the properties for which timely runs were requested, but have decided nothing."""
+    """Yield the properties for which timely runs were requested, but have decided nothing or were given up."""
     if all(search.timely is None for search in explorations):
         return
     results = [result for search in explorations for result in search.timely or ()]
@@ -32,6 +33,9 @@ def list_untested(explorations: Sequence[Exploration]) -> Iterator[Fact]:
     if names := [name for name in dict.fromkeys(claims) if name not in tested]:
         short = f"{join_words(names)} with realistic timing"
         yield Fact(f"{short}, because that test could not run or did not finish", short)
+    for name, number in count_given_up(result for result in results if result.claim.name in tested).items():
+        short = f"{count(number, 'run')} of {name} that the test with realistic timing gave up"
+        yield Fact(f"{short}, because of a runtime error, too many steps, or an action that postpones the goal", short)
 
 
 def list_untested_links(explorations: Sequence[Exploration]) -> Iterator[Fact]:

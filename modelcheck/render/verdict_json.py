@@ -54,6 +54,7 @@ from oneleader.modelcheck.search.advice.iterative_bounds import DeepeningResult
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.outage_figures import (
     OutageFigures,
+    count_given_up,
     list_broken_links,
     list_endless_messages,
     summarize_outages,
@@ -119,6 +120,7 @@ def verdict_to_json(
             stalls=[_convert_stall(stall) for stall in stalls if not stall.excuses] or UNSET,
             conditional_stalls=[_convert_stall(stall) for stall in stalls if stall.excuses] or UNSET,
             outages=list(map(_convert_outages, summarize_outages(timely))) or UNSET,
+            given_up_runs=count_given_up(timely) or UNSET,
             endless_messages=list(list_endless_messages(timely)) or UNSET,
             broken_links=list(map(_convert_broken_links, list_broken_links(timely))) or UNSET,
         )

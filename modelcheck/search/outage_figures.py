@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable
 from dataclasses import replace
 from statistics import median_low
@@ -71,6 +72,14 @@ def summarize_outages(results: Iterable[TimelyResult]) -> list[OutageFigures]:
     figures.sort(key=lambda item: not item.failovers)
     limits = (SLOW_FACTOR * max(item.typical, figures[0].typical) for item in figures)
     return [replace(item, is_slow=item.times.longest > limit) for item, limit in zip(figures, limits, strict=True)]
+
+
+def count_given_up(results: Iterable[TimelyResult]) -> dict[str, int]:
+    """Return the number of runs without a result for each property that has some."""
+    counts = Counter[str]()
+    for result in results:
+        counts[result.claim.name] += result.given_up
+    return dict(+counts)
 
 
 def list_endless_messages(results: Iterable[TimelyResult]) -> tuple[str, ...]:

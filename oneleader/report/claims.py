@@ -20,6 +20,7 @@ from oneleader.modelcheck.proof.trusted.recovery.schedule import (
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.render.labels import name_property
 from oneleader.modelcheck.render.outages import format_time, select_figures
+from oneleader.modelcheck.search.outage_figures import count_given_up
 from oneleader.modelcheck.search.table import Table
 from oneleader.modelcheck.search.verdict import (
     Answer,
@@ -302,6 +303,8 @@ def _describe_outages(evidence: Evidence) -> Iterator[Statement]:
             longest = state("outage.waiting", longest=longest, timer=figures.timer)
         if figures.omits_stalls:
             longest = state("outage.without_stalls", longest=longest)
+        if given_up := count_given_up(evidence.timely).get(figures.claim.name):
+            longest = state("outage.given_up", longest=longest, runs=given_up)
         yield state(
             "claim.outages",
             name=figures.claim.name,

@@ -11,7 +11,7 @@ from oneleader.modelcheck.liveness.results import Trial
 from oneleader.modelcheck.liveness.timely.cluster import UndecidedRunError
 from oneleader.modelcheck.liveness.timely.diagnosis import UNTIMELY
 from oneleader.modelcheck.liveness.timely.explanation import describe_future
-from oneleader.modelcheck.liveness.timely.outages import LONG, Outage, list_trials, reveals_stall
+from oneleader.modelcheck.liveness.timely.outages import LONG, MAX_STEPS, Outage, list_trials, reveals_stall
 from oneleader.modelcheck.liveness.timely.runs import Start
 from oneleader.modelcheck.liveness.timely.search import can_recover
 from oneleader.modelcheck.liveness.timely.trials import Trials
@@ -102,7 +102,8 @@ def describe_livelock(livelock: Livelock, faults: LastingFaults, length: int) ->
     uncalled = " or ".join(f"`{name}`" for name in sorted(claim.without_inputs | excuses | (aids & HANDOVER)))
     calls = f", and nobody calls {uncalled}" if uncalled else ""
     premise = f"if timers keep their durations and messages are quick{calls}"
-    clauses = [f"{premise}, {share} are still without the goal after {LONG} of their longest timeouts"]
+    steps = f" or {MAX_STEPS:,} steps" if livelock.outage.is_cut_short else ""
+    clauses = [f"{premise}, {share} are still without the goal after {LONG} of their longest timeouts{steps}"]
     if excuses:
         clauses.append(f"the cluster recovers if {Need(excuses).describe_aids()}, so it does not fail a strict check")
     elif livelock.failed < livelock.total:

@@ -22,11 +22,17 @@ SEEDS = 20
 SHORT, LONG, CONFIRMATION = 10, 100, 500
 """For how many of its longest timeouts a run waits before it is suspected, is counted as failed, and is a stall."""
 MAX_STEPS = 60_000
-"""A run that needs more steps for one wait decides nothing."""
+"""The steps after which one wait ends, because a long timer may make its time far too long to simulate."""
+MIN_CONFIRMATION = 3
+"""How many of its longest timeouts a stall must have lasted if its waits have ended in that way."""
 MIN_WARM_UP, MAX_WARM_UP = 4, 24
 """The timeouts before the crash of a failover."""
 MAX_REQUESTS = 8
 """The most actions between two timeouts, because an action may always be enabled."""
+
+
+class LongRunError(UndecidedRunError):
+    """A wait has used up its steps."""
 
 
 def list_trials(faults: LastingFaults, *, is_failover: bool) -> list[Trial]:
@@ -40,12 +46,14 @@ class Outage:
         timeouts: The time and the timer of each timeout that has had an effect.
         calm: The number of recorded steps before faults stop.
         postponements: How often an action has reset or stopped an armed timer.
+        is_cut_short: Whether a `wait` has used up its steps.
     """
 
     def __init__(self, trials: Trials, run: DelayedRun) -> None:
         self.trials, self.run = trials, run
         self.timeouts: list[tuple[float, Timer]] = []
         self.calm = self.postponements = 0
+        self.is_cut_short = False
         self._began = self._longest_timeout = 0.0
         self._timers = {timer.event: timer for timer in trials.cluster.timers}
         self._requests: Sequence[str] = trials.cluster.actions
@@ -99,8 +107,16 @@ class Outage:
         return max((timer for _, timer in self.timeouts), key=lambda timer: timer.longest, default=None)
 
     def wait(self, patience: float) -> bool:
-        """Return whether the goal is reached within `patience` times the longest timeout that occurs."""
-        return self._wait_while(lambda: self.duration <= patience * self._longest_timeout or not self._longest_timeout)
+        """Return whether the goal is reached within `patience` times its longest timeout, or `MAX_STEPS`."""
+        try:
+            return self._wait_while(lambda: not self.has_outlasted(patience))
+        except LongRunError:
+            self.is_cut_short = True
+            return False
+
+    def has_outlasted(self, timeouts: float) -> bool:
+        """Return whether the outage is longer than that many of the longest timeout that has occurred."""
+        return 0 < timeouts * self._longest_timeout < self.duration
 
     def wait_until(self, milliseconds: float) -> bool:
         """Return whether the goal is reached before the outage is that long."""
@@ -130,7 +146,7 @@ class Outage:
                 return
             if run.changes != changes:
                 yield
-        raise UndecidedRunError
+        raise LongRunError
 
     def _find_obstructive_actions(self, seed: int) -> frozenset[str]:
         """Return the repeated actions, such as one that cancels an attempt, without which the goal is reached sooner.
@@ -196,5 +212,9 @@ class Outage:
 
 
 def reveals_stall(outage: Outage) -> bool:
-    """Return whether an outage outlasts the long wait and its confirmation."""
-    return not (outage.wait(LONG) or outage.wait_for_progress() or outage.wait(CONFIRMATION))
+    """Return whether an outage outlasts the long wait and its confirmation. Raises UndecidedRunError."""
+    if outage.wait(LONG) or outage.wait_for_progress() or outage.wait(CONFIRMATION):
+        return False
+    if outage.is_cut_short and not outage.has_outlasted(MIN_CONFIRMATION):
+        raise LongRunError
+    return True

@@ -109,6 +109,7 @@ class _Test:
     samples: list[Sample] = field(default_factory=list)
     needy: list[Sample] = field(default_factory=list)
     decided_count: int = 0
+    given_up: int = 0
 
     @property
     def is_dead_end(self) -> bool:
@@ -121,7 +122,10 @@ class _Test:
             needs = [*needs, Need(UNTIMELY, self.diagnosis.is_certain)]
         result = TimelyResult(trials.cluster.model, trials.claim, self.decided_count, merge_needs(needs), self.trace)
         return replace(
-            result, is_certain=self.diagnosis.is_certain, has_untimely_escape=self.diagnosis.has_untimely_escape
+            result,
+            given_up=self.given_up,
+            is_certain=self.diagnosis.is_certain,
+            has_untimely_escape=self.diagnosis.has_untimely_escape,
         )
 
     def choose_faults(self, start: Start, rng: Random) -> LastingFaults | None:
@@ -166,6 +170,7 @@ class _Test:
                 if len(self.needs) > need_count:
                     self.needy.append(self.samples[-1])
             self.decided_count += trials.undecided_count == undecided
+            self.given_up += trials.undecided_count > undecided
             if len(self.helpful) > aid_count:  # This happens once for each aid, but could use up a small budget.
                 trials.cluster.cost = cost
         self.cost += trials.cluster.cost - cost

@@ -19,7 +19,7 @@ from oneleader.modelcheck.liveness.timely.cluster import UndecidedRunError
 from oneleader.modelcheck.liveness.timely.diagnosis import UNTIMELY
 from oneleader.modelcheck.liveness.timely.livelocks import HANDOVER, describe_livelock, find_livelock, find_obstacle
 from oneleader.modelcheck.liveness.timely.observers import Leaders
-from oneleader.modelcheck.liveness.timely.outages import LONG, SEEDS, SHORT, Outage, reveals_stall
+from oneleader.modelcheck.liveness.timely.outages import LONG, SEEDS, SHORT, LongRunError, Outage, reveals_stall
 from oneleader.modelcheck.liveness.timely.runs import DelayedRun, Run, Start
 from oneleader.modelcheck.liveness.timely.storms import find_endless_messages
 from oneleader.modelcheck.liveness.timely.trials import Trials
@@ -76,6 +76,7 @@ class Survey:
     _has_dead_ends: bool = False
     _has_stalls: bool = False
     _suspect_count: int = 0
+    _postponed_count: int = 0
     _settled: list[Sample] = field(default_factory=list)
 
     @property
@@ -135,10 +136,11 @@ class Survey:
 
     def conclude(self) -> TimelyResult:
         _, timer, run = self._slowest
+        result = replace(self.result, given_up=self.result.given_up + self.undecided_count + self._postponed_count)
         if run is None or not self.trials.cluster.timers or self.is_finished:
-            return self.result
+            return result
         failovers, recoveries = (tuple(map(math.ceil, own)) for own in (self._failovers, self._recoveries))
-        return replace(self.result, times=OutageTimes(failovers, recoveries, timer, run, self._has_stalls))
+        return replace(result, times=OutageTimes(failovers, recoveries, timer, run, self._has_stalls))
 
     def measure(self, sample: Sample, trial: Trial) -> None:
         """Take one run, and note its time or its finding."""
@@ -151,7 +153,8 @@ class Survey:
                 self._has_stalls = True
                 return
             if outage.postponements > SHORT and self.trials.claim.within is None:
-                return  # The length says only how eagerly the run has taken its actions.
+                self._postponed_count += 1  # The length says only how eagerly the run has taken its actions.
+                return
             (self._failovers if trial.is_failover else self._recoveries).append(outage.duration)
             if outage.duration > self._slowest[0]:
                 timer = outage.awaited_timer
@@ -159,8 +162,9 @@ class Survey:
                 self._slowest = outage.duration, name, SlowRun(sample.steps, sample.faults, trial)
             if outage.run.has_endless_burst or len(self._recoveries) % WATCHED_SHARE == 1:
                 self._watch(outage)
-        except UndecidedRunError:
+        except UndecidedRunError as error:
             self.undecided_count += 1
+            self.has_unconfirmed_miss |= isinstance(error, LongRunError)
 
     def _measure_all(self, runs: Iterator[tuple[Sample, Trial]], steps: float) -> None:
         cluster = self.trials.cluster
@@ -179,7 +183,7 @@ class Survey:
             if outage.wait_until(deadline):
                 return True
             self._is_late = self.confirm_late(sample, trial)
-            self.has_unconfirmed_miss = not self._is_late
+            self.has_unconfirmed_miss |= not self._is_late
             return False
         if outage.wait(SHORT):
             return True
@@ -196,6 +200,7 @@ class Survey:
             self._excuses.append(obstacle.excuses)
         if obstacle.is_finding and (not obstacle.excuses or (self.shows_excused and self.result.trace is None)):
             self._keep_stall(sample, trial, is_excused=bool(obstacle.excuses))
+            self.undecided_count += not (obstacle.excuses or self.is_finished)  # The stall could not be repeated.
             self.trials.cluster.cost = cost
         return False
 

@@ -8,6 +8,7 @@ from oneleader.modelcheck.liveness.check import has_deadline, liveness_propertie
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.liveness.searches.bounded_response import check_bounded_response
+from oneleader.modelcheck.liveness.timely import outages
 from oneleader.modelcheck.liveness.timely.deadlines import find_missed_deadline
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.questions import plan_models
@@ -92,3 +93,10 @@ def test_runtime_error_leaves_the_deadline_undecided():
 def test_built_in_spec_meets_its_deadlines(name):
     for model, claim in list_questions(api.load(name)):
         assert not find_missed_deadline(model, claim, 30_000, lambda: None)[0].is_violated
+
+
+def test_one_run_that_is_too_long_leaves_the_deadline_undecided(monkeypatch):
+    monkeypatch.setattr(outages, "MAX_STEPS", 200)
+    text = SLOW_SUCCESSION.replace("20 s", "3600 s").replace("reset rest", "reset rest\n    reset beat")
+    _, result = take_test(text + "on timeout beat: reset beat\n", "1000 s")
+    assert result.reason is Reason.TEST_UNDECIDED

@@ -1,13 +1,15 @@
 """Timely runs measure outages, count the runs that never recover, and keep watching after the goal."""
 
+import re
 from dataclasses import replace
 
 import pytest
 
 from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.liveness.timely import outages
 from oneleader.modelcheck.liveness.timely.slow_runs import explain_slowest_run
 from oneleader.modelcheck.render.outages import describe_outages
-from oneleader.modelcheck.search.outage_figures import summarize_outages
+from oneleader.modelcheck.search.outage_figures import count_given_up, summarize_outages
 from oneleader.modelcheck.traces.trace import is_behaviour
 from tests.modelcheck.liveness.timely.timely_support import (
     GRACE,
@@ -175,3 +177,20 @@ def test_broken_links_stay_untested_if_they_need_too_many_steps():
     result = run_timely(text.replace("300 ms .. 500 ms", "10 s .. 20 s"))[0]
     assert result.times is not None
     assert not result.has_tested_links
+
+
+@pytest.mark.parametrize("period", ["1 min", "60 min"])
+def test_unrelated_long_timer_hides_no_livelock(period, monkeypatch):
+    monkeypatch.setattr(outages, "MAX_STEPS", 3_000)
+    text = (ROOT / "spec/broken/prevote_always_refused.elect").read_text()
+    text = re.sub(r"(?m)^(recovers .*) within [^:]*:", r"\1:", text)
+    text = text.replace("    timer poll", f"    timer snapshot: {period}\n    timer poll")
+    text = text.replace("on start:\n", "on timeout snapshot: reset snapshot\non start:\n    reset snapshot\n")
+    assert any(result.fails_strictly for result in run_timely(text))
+
+
+def test_runs_that_are_given_up_are_counted():
+    (result,) = run_timely(SLOW_SUCCESSION.replace("    rests := false\n", "    assert leads\n"))
+    assert result.times is not None
+    assert count_given_up([result])["somebody_leads"] > 0
+    assert not count_given_up(run_timely(SUCCESSION))
