@@ -29,11 +29,19 @@ def select_figures(results: Sequence[TimelyResult]) -> list[OutageFigures]:
     return [item for number, item in enumerate(summarize_outages(results)) if not number or item.is_slow]
 
 
+def list_slower_goals(results: Sequence[TimelyResult]) -> list[OutageFigures]:
+    """Return the figures that `select_figures` omits, although they have a longer recovery than the first."""
+    figures = summarize_outages(results)
+    return [item for item in figures[1:] if not item.is_slow and item.times.longest > figures[0].times.longest]
+
+
 def describe_outages(results: Sequence[TimelyResult]) -> Iterator[str]:
-    for number, figures in enumerate(select_figures(results)):
+    for number, figures in enumerate((*select_figures(results), *list_slower_goals(results))):
         is_failover = figures.failovers and not number and figures.slowest.model.protocol.leader is not None
         subject = "typically" if is_failover else f"{figures.claim.name} typically takes"
         yield f"{subject} {_describe_times(figures)}"
+        if not number and figures.lease:
+            yield f"after a crash, a generated node also waits until the old lease of {format_time(figures.lease)} ends"
 
 
 def _describe_times(figures: OutageFigures) -> str:

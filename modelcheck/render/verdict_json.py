@@ -142,6 +142,7 @@ def _convert_outages(figures: OutageFigures) -> OutagePart:
         longest_ms=figures.times.longest,
         runs=figures.runs,
         timer=figures.timer or UNSET,
+        lease_ms=figures.lease or UNSET,
     )
 
 

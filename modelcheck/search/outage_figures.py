@@ -48,6 +48,16 @@ class OutageFigures:
         """The timer for which a slow recovery has waited, or an empty string."""
         return self.times.timer if self.is_slow else ""
 
+    @property
+    def lease(self) -> int:
+        """The lease of `confirmed by` if it outlasts the typical time, or 0. Only a generated node waits for it."""
+        model = self.slowest.model
+        leader = model.protocol.leader
+        if leader is None or leader.confirmed_by is None:
+            return 0
+        (lease,) = (timer.low for timer in model.kinds[leader.kind].timers if timer.name == leader.confirmed_by.timer)
+        return lease if lease > self.typical else 0
+
 
 def summarize_outages(results: Iterable[TimelyResult]) -> list[OutageFigures]:
     """Return the figures of each property that has no failing run, starting with those that have failovers."""

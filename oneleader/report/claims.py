@@ -19,7 +19,7 @@ from oneleader.modelcheck.proof.trusted.recovery.schedule import (
 )
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.render.labels import name_property
-from oneleader.modelcheck.render.outages import format_time, select_figures
+from oneleader.modelcheck.render.outages import format_time, list_slower_goals, select_figures
 from oneleader.modelcheck.search.outage_figures import count_given_up
 from oneleader.modelcheck.search.table import Table
 from oneleader.modelcheck.search.verdict import (
@@ -297,7 +297,7 @@ def _meets(search: Exploration, deadline: str) -> bool:
 
 
 def _describe_outages(evidence: Evidence) -> Iterator[Statement]:
-    for figures in select_figures(evidence.timely):
+    for number, figures in enumerate(select_figures(evidence.timely)):
         longest = state("outage.longest", time=format_time(figures.times.longest), runs=figures.runs)
         if figures.timer:
             longest = state("outage.waiting", longest=longest, timer=figures.timer)
@@ -305,6 +305,11 @@ def _describe_outages(evidence: Evidence) -> Iterator[Statement]:
             longest = state("outage.without_stalls", longest=longest)
         if given_up := count_given_up(evidence.timely).get(figures.claim.name):
             longest = state("outage.given_up", longest=longest, runs=given_up)
+        for other in () if number else list_slower_goals(evidence.timely):
+            slower = format_time(other.times.longest)
+            longest = state("outage.slower_goal", longest=longest, name=other.claim.name, slower=slower)
+        if figures.lease and not number:
+            longest = state("outage.lease", longest=longest, lease=format_time(figures.lease))
         yield state(
             "claim.outages",
             name=figures.claim.name,

@@ -8,7 +8,7 @@ import pytest
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.liveness.timely import outages
 from oneleader.modelcheck.liveness.timely.slow_runs import explain_slowest_run
-from oneleader.modelcheck.render.outages import describe_outages
+from oneleader.modelcheck.render.outages import describe_outages, list_slower_goals
 from oneleader.modelcheck.search.outage_figures import count_given_up, summarize_outages
 from oneleader.modelcheck.traces.trace import is_behaviour
 from tests.modelcheck.liveness.timely.timely_support import (
@@ -194,3 +194,23 @@ def test_runs_that_are_given_up_are_counted():
     assert result.times is not None
     assert count_given_up([result])["somebody_leads"] > 0
     assert not count_given_up(run_timely(SUCCESSION))
+
+
+def test_goal_that_is_always_slower_than_the_first_is_shown():
+    text = SUCCESSION.replace("    timer beat", "    serves: bool = false\n    timer load: 5 s\n    timer beat")
+    text = text.replace("    leads := true\n", "    leads := true\n    reset load\n")
+    text += "on timeout load: serves := true\nrecovers serving with one node: exists n in node: n.serves\n"
+    results = run_timely(text)
+    (slower,) = list_slower_goals(results)
+    assert slower.times.longest > 5_000
+    assert ["serving" in line for line in describe_outages(results)] == [False, True]
+
+
+@pytest.mark.parametrize(("timer", "lease"), [("election", 0), ("patience", 5_000)])
+def test_lease_is_stated_if_it_outlasts_the_election(timer, lease):
+    text = (ROOT / "spec/protocols/production.elect").read_text().replace("4, 5 nodes", "3 nodes")
+    text = text.replace("    timer heartbeat", "    timer patience: 5 s\n    timer heartbeat")
+    text = text.replace("a quorum within election", f"a quorum within {timer}") + "on timeout patience: pass\n"
+    results = run_timely(text.replace("on start:\n", "on start:\n    reset patience\n"))
+    assert summarize_outages(results)[0].lease == lease
+    assert any("lease" in line for line in describe_outages(results)) is bool(lease)
