@@ -115,8 +115,8 @@ def find_late_run(trials: Trials, trace: Trace, faults: LastingFaults) -> tuple[
     """
     claim, start = trials.claim, read_state(trials.cluster, trace.states[-1])
     assert claim.within is not None
-    for is_failover in (True, False) if trials.is_covered(start, faults) else ():
-        begun = (Outage.begin(trials, start, faults, trial) for trial in list_trials(faults, is_failover=is_failover))
+    for kind in list_trials(faults) if trials.is_covered(start, faults) else ():
+        begun = (Outage.begin(trials, start, faults, trial) for trial in kind)
         outages = list(filter(None, begun))
         if late := list(filter(_is_late, outages)):
             outage, limit = late[0], show_duration(claim.within)
@@ -125,7 +125,7 @@ def find_late_run(trials: Trials, trace: Trace, faults: LastingFaults) -> tuple[
             else:
                 latest = outage.milliseconds
                 took, aftermath = f"takes {show_duration(latest)}", describe_timeouts(outage, faults)
-            share = f"{len(late)} of {len(outages)} {'failovers' if is_failover else 'runs'}"
+            share = f"{len(late)} of {len(outages)} {kind[0].plural}"
             timing = "if timers keep their durations and messages are quick"
             clause = f"{timing}, {share} that begin after the last step take more than {limit}"
             text = quote(trials.cluster.model.protocol, claim.expression)

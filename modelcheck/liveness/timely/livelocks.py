@@ -77,9 +77,9 @@ def _needs_inputs(trials: Trials, start: Start) -> bool:
 
 def find_livelock(trials: Trials, start: Start, faults: LastingFaults) -> Livelock | None:
     """Take all trials from a covered state, and return the first that is a stall. Raises UndecidedRunError."""
-    for is_failover in (True, False):
+    for kind in list_trials(faults):
         failed, total = list[tuple[Outage, Trial]](), 0
-        for trial in list_trials(faults, is_failover=is_failover):
+        for trial in kind:
             if (outage := Outage.begin(trials, start, faults, trial)) is not None:
                 total += 1
                 # After one run has outlasted the long timers, the others need not try them again.
@@ -96,7 +96,7 @@ def describe_livelock(livelock: Livelock, faults: LastingFaults, length: int) ->
     """Describe a trace of `length` steps from whose last state some runs never recover."""
     trials, (excuses, aids, _) = livelock.outage.trials, livelock.obstacle
     claim = trials.claim
-    share = f"{livelock.failed} of {livelock.total} {'failovers' if livelock.trial.is_failover else 'runs'}"
+    share = f"{livelock.failed} of {livelock.total} {livelock.trial.plural}"
     position = f"after step {length}" if length else "from the start"
     verdict = f"{claim.name} makes no progress {position} with realistic timing, in {share}"
     uncalled = " or ".join(f"`{name}`" for name in sorted(claim.without_inputs | excuses | (aids & HANDOVER)))

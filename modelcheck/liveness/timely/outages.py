@@ -6,6 +6,7 @@ import math
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
+from functools import partial
 from random import Random
 
 from oneleader.modelcheck.liveness.models.fair_actions import list_promised_inputs
@@ -13,7 +14,7 @@ from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Aids
 from oneleader.modelcheck.liveness.results import Trial
 from oneleader.modelcheck.liveness.timely.cluster import Effect, Timer, UndecidedRunError
 from oneleader.modelcheck.liveness.timely.runs import DelayedRun, Start
-from oneleader.modelcheck.liveness.timely.trials import AID_RATES, THOROUGH, Outcome, Trials
+from oneleader.modelcheck.liveness.timely.trials import AID_RATES, MAX_SKIPS, THOROUGH, WINDOW, Outcome, Trials
 from oneleader.modelcheck.semantics.model import Step, StepKind
 from oneleader.modelcheck.traces.trace import LastingFaults
 
@@ -27,6 +28,8 @@ MIN_CONFIRMATION = 3
 """How many of its longest timeouts a stall must have lasted if its waits have ended in that way."""
 MIN_WARM_UP, MAX_WARM_UP = 4, 24
 """The timeouts before the crash of a failover."""
+MAX_AGING_WINDOWS = 50
+"""The most windows of timeouts for which a cluster runs before an aged failover."""
 MAX_REQUESTS = 8
 """The most actions between two timeouts, because an action may always be enabled."""
 
@@ -35,8 +38,12 @@ class LongRunError(UndecidedRunError):
     """A wait has used up its steps."""
 
 
-def list_trials(faults: LastingFaults, *, is_failover: bool) -> list[Trial]:
-    return [Trial(is_failover, seed) for seed in range(SEEDS)] if faults.down or not is_failover else []
+def list_trials(faults: LastingFaults) -> list[list[Trial]]:
+    """Return the trials of each kind that suits the faults."""
+    kinds = (Trial(True, 0), Trial(False, 0), Trial(True, 0, is_aged=True))
+    return [
+        [kind._replace(seed=seed) for seed in range(SEEDS)] for kind in kinds if faults.down or not kind.is_failover
+    ]
 
 
 class Outage:
@@ -78,10 +85,12 @@ class Outage:
         run.log = log
         if not trial.is_failover:
             run.age_timers(is_each_alone=bool(trial.seed % 2))
-        elif not outage._warm_up() or not trials.is_covered(Start(tuple(run.locals)), faults):
-            return None
+        else:
+            is_ready = (not trial.is_aged or outage._age()) and outage._warm_up()
+            if not is_ready or not trials.is_covered(Start(tuple(run.locals)), faults):
+                return None
         run.crash(faults.down)
-        outage._began, outage.calm, run.on_step = run.now, len(log or ()), outage._note
+        outage._began, outage.calm, run.on_step = run.now + run.skipped, len(log or ()), outage._note
         if outage.is_over:
             return None
         if trials.cluster.actions and trials.claim.within is None:
@@ -178,12 +187,35 @@ class Outage:
     def _wait_while(self, is_wanted: Callable[[], bool]) -> bool:
         return self.is_over or any(self.is_over for _ in self.iter_changes(is_wanted))
 
+    def _age(self) -> bool:
+        """Run on while new kinds of local state appear, and return whether one came too late for a warm-up."""
+        run, abstract = self.run, self.trials.abstract
+        if not self.is_over:
+            return False
+        seen, latest, skips = set(map(abstract, run.locals)), 0, 0
+        for _ in range(MAX_AGING_WINDOWS):
+            begin, earlier = run.timeouts, list(run.due)
+            for _ in self.iter_changes(partial(self._is_before, begin + WINDOW)):
+                if not seen.issuperset(map(abstract, run.locals)):
+                    seen.update(map(abstract, run.locals))
+                    latest = run.timeouts
+            has_idle_timer = not self.trials.cluster.tick and run.note_idle_timers(earlier)
+            if latest <= begin:
+                if not has_idle_timer or skips >= MAX_SKIPS:
+                    break
+                run.skip_to_idle_timers()
+                skips += 1
+        return latest > MAX_WARM_UP
+
+    def _is_before(self, timeouts: int) -> bool:
+        return self.run.timeouts < timeouts and not self.run.has_endless_burst
+
     def _warm_up(self) -> bool:
         """Run on from the goal until a random moment, and return whether the goal still holds."""
         run = self.run
         if not self.is_over:
             return False
-        end = MIN_WARM_UP + int(run.random() * (MAX_WARM_UP - MIN_WARM_UP))
+        end = run.timeouts + MIN_WARM_UP + int(run.random() * (MAX_WARM_UP - MIN_WARM_UP))
         for _ in self.iter_changes(lambda: run.timeouts < end or not (run.is_quiet or run.has_endless_burst)):
             pass
         run.idle(run.random())

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cache
-from itertools import chain, islice, zip_longest
+from itertools import chain, cycle, islice, zip_longest
 from random import Random
 from typing import NamedTuple
 
@@ -109,6 +109,7 @@ class Survey:
             for number, own in enumerate(filter(None, choices))
         )
         self._measure_all(runs, steps)
+        self._measure_aged([sample for own in choices for sample in own])
 
     def measure_samples(self, samples: Sequence[Sample], steps: float) -> None:
         """Start from some of the states: in turn from one that has failed before, a slow one and a random one."""
@@ -165,6 +166,16 @@ class Survey:
         except UndecidedRunError as error:
             self.undecided_count += 1
             self.has_unconfirmed_miss |= isinstance(error, LongRunError)
+
+    def _measure_aged(self, samples: Sequence[Sample]) -> None:
+        """Take a few failovers of a cluster that has run for long, unless the first ones find it unchanged."""
+        cluster, known = self.trials.cluster, len(self._failovers)
+        cost = cluster.cost
+        for seed, sample in zip(range(MIN_TRIALS), cycle(samples), strict=False):
+            if self.is_finished or (seed >= SETTLED_STATES and len(self._failovers) == known):
+                break
+            self.measure(sample, Trial(True, seed, is_aged=True))
+        cluster.cost = cost  # This work has its own limit, and must not replace the runs from random states.
 
     def _measure_all(self, runs: Iterator[tuple[Sample, Trial]], steps: float) -> None:
         cluster = self.trials.cluster

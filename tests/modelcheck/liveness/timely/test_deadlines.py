@@ -100,3 +100,15 @@ def test_one_run_that_is_too_long_leaves_the_deadline_undecided(monkeypatch):
     text = SLOW_SUCCESSION.replace("20 s", "3600 s").replace("reset rest", "reset rest\n    reset beat")
     _, result = take_test(text + "on timeout beat: reset beat\n", "1000 s")
     assert result.reason is Reason.TEST_UNDECIDED
+
+
+@pytest.mark.parametrize(("period", "rounds"), [("100 ms", 200), ("3600 s", 0)])
+def test_deadline_is_tested_in_a_cluster_that_has_run_for_long(period, rounds):
+    parts = f"    age: int 0..200 = 0\n    is_old: bool = false\n    timer clock: {period}\n"
+    text = SUCCESSION.replace("    timer beat", f"{parts}    timer patience: 30 s\n    timer beat")
+    text = text.replace("on start: reset silence", "on start:\n    reset silence\n    reset clock")
+    text = text.replace("on timeout silence:", "on timeout silence if is_old: reset patience\non timeout silence:")
+    text += f"on timeout clock if age < {rounds}:\n    age := age + 1\n    reset clock\n"
+    text += "on timeout clock: is_old := true\non timeout patience: leads := true\n"
+    _, result = take_test(text, "3 s")
+    assert result.reason is Reason.TOO_LATE
