@@ -65,11 +65,11 @@ def _find_down_processes(model: Model, claim: Property, state: State) -> tuple[N
     gone = tuple(name for names in model.names for name in names if not process_state(model, state, name).up)
     if state.sides or not are_survivors_running(model, state, gone):
         raise InvalidCounterexampleError("a process is still paused or partitioned when faults are claimed to stop")
-    if set(gone) not in [set(group) for group in list_crash_groups(model, claim)[0]] or not is_covered_state(
-        model, claim, state, gone
-    ):
+    is_listed = set(gone) in map(set, list_crash_groups(model, claim)[0])
+    # The runs with realistic timing also test a goal with every process running.
+    if gone and not (is_listed and is_covered_state(model, claim, state, gone)):
         raise InvalidCounterexampleError(
-            f"the property does not cover runs with {' and '.join(map(str, gone)) or 'no process'} permanently down"
+            f"the property does not cover runs with {' and '.join(map(str, gone))} permanently down"
         )
     return gone
 

@@ -100,7 +100,7 @@ def find_failure(trace: Trace, claim: Property) -> Trace | None:
             doubt = error
             continue
         with suppress(InvalidCounterexampleError):
-            if claim.within is None:
+            if claim.within is None and faults.down in trials.searched_groups:
                 violations = [confirm_briefly(trace, trials.cluster, claim, faults)]
                 break
     if doubt is not None and not violations:

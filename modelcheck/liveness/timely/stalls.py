@@ -201,8 +201,10 @@ class _Test:
             if not trials.is_stays and not diagnosis.has_untimely_escape:
                 lossy = lose_messages(trace, own) if trials.cluster.may_lose else trace
                 try:
-                    self.trace = replace(lossy, violation=confirm_briefly(lossy, trials.cluster, trials.claim, own))
-                    return
+                    dead_end = confirm_briefly(lossy, trials.cluster, trials.claim, own)
+                    if own.down in trials.searched_groups:  # Otherwise, `replay` can confirm it only as a stall.
+                        self.trace = replace(lossy, violation=dead_end)
+                        return
                 except RefutedCounterexampleError:
                     if trials.inputs and not diagnosis.is_certain:  # The way to the goal may consist of inputs.
                         return

@@ -94,3 +94,51 @@ def test_report_has_the_times_as_a_tested_claim_and_verifies(tmp_path):
     assert run(tmp_path, "report", text, "--out", "report.html").returncode == 0
     assert '"kind":"outage.waiting"' in (tmp_path / "report.html").read_text().replace('": "', '":"')
     assert run_cli("report", "--check", "report.html", cwd=tmp_path).returncode == 0
+
+
+# A worker gets the lock only while no other one has a claim, so two running workers can block each other.
+CLAIMS = """\
+protocol claims
+process db:
+    claims: set of worker = {}
+    fresh: set of worker = {}
+    timer sweep: 3 s
+process worker:
+    active: bool = false
+    timer poll: 1 s
+message claim() from worker to db
+message query() from worker to db
+message granted() from db to worker
+network: loss
+on start at db: reset sweep
+on start at worker: reset poll
+on timeout poll:
+    broadcast claim()
+    broadcast query()
+    reset poll
+on claim() from w:
+    claims := claims + {w}
+    fresh := fresh + {w}
+on query() from w if claims == {w}: send granted() to w
+on timeout sweep:
+    claims := fresh
+    fresh := {}
+    reset sweep
+on granted() from d: active := true
+recovers works with one worker: exists w in worker: w.active
+check quick: 2 workers, 1 db
+"""
+
+
+@pytest.mark.parametrize(
+    ("deadline", "timing"), [("", ""), (" within 20 s", ""), (" within 20 s", "timed: tick 1 s, delay 1 s\n")]
+)
+def test_running_process_that_blocks_the_others_is_a_violation_that_replays(tmp_path, deadline, timing):
+    text = CLAIMS.replace("with one worker", f"with one worker{deadline}") + timing
+    assert check(tmp_path, text, "--trace", "run.json")[0] == 1
+    assert run(tmp_path, "replay", text, "run.json").returncode == 0
+
+
+def test_goal_that_suits_only_a_lone_survivor_is_not_tested_with_everyone_running(tmp_path):
+    text = CLAIMS.replace("exists w in worker: w.active", "forall w in worker: up(w) implies w.active")
+    assert check(tmp_path, text)[0] == 0

@@ -123,10 +123,13 @@ on timeout grace:
 recovers failover with one worker: exists w in worker: w.active
 check small: 2 workers, 1 db
 """
-# The next node loads 400 pages before it leads, one message at a time.
-LOADING_SUCCESSION = SUCCESSION.replace("    timer beat", "    timer limit: 30 s\n    timer beat").replace(
-    "on timeout silence:\n    leads := true\n    reset beat\n",
-    """\
+# The next node loads 400 pages before it leads, one message at a time. It would never ask again for a lost one.
+LOADING_SUCCESSION = (
+    SUCCESSION.replace("network: loss", "network: reliable")
+    .replace("    timer beat", "    timer limit: 30 s\n    timer beat")
+    .replace(
+        "on timeout silence:\n    leads := true\n    reset beat\n",
+        """\
 message page(number: int 0..400)
 on timeout silence:
     send page(0) to self
@@ -138,6 +141,7 @@ on page(number) from sender:
     stop limit
     reset beat
 """,
+    )
 )
 
 
