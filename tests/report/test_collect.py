@@ -59,7 +59,7 @@ def test_displayed_runs_omit_internal_election_property() -> None:
 
 @pytest.mark.usefixtures("quickly_compiled")
 @pytest.mark.parametrize(
-    ("action", "expected"), [("action rush at source: broadcast ping()\n", [("`channel <= 5`",)]), ("", [])]
+    ("action", "expected"), [("action rush at source: broadcast ping()\n", [("`channel <= 16`",)]), ("", [])]
 )
 def test_deadline_that_was_checked_with_a_full_link_is_disclaimed(action: str, expected: list[tuple[str]]) -> None:
     text = PINGS.replace("delay 5 s", "delay 1 s") + action

@@ -74,13 +74,15 @@ def _keep_tests(verdict: Verdict, stored: Report) -> Verdict:
 
 
 def _shorten_links(verdict: Verdict, stored: Report) -> Verdict:
-    """Limit each deadline to the links of its first search if the report does. Releases up to 0.8.0 had no other."""
+    """Limit each deadline to shorter links if the report does, because earlier releases lengthened them less."""
     limits = [gap.values for gap in stored.not_claimed if isinstance(gap, Statement) and gap.kind == FULL_LINK]
 
-    def shorten(result: LivenessResult, capacity: int) -> LivenessResult:
-        stated = (limit.get("bounds") for limit in limits if limit.get("name") == result.claim.name)
-        is_stated = any(isinstance(bounds, tuple) and f"`channel <= {capacity}`" in bounds for bounds in stated)
-        return replace(result, full_link=capacity) if is_stated else result
+    def shorten(result: LivenessResult, first: int) -> LivenessResult:
+        stated = [limit.get("bounds") for limit in limits if limit.get("name") == result.claim.name]
+        for capacity in (first, *range(first + 1, result.full_link)):
+            if any(isinstance(bounds, tuple) and f"`channel <= {capacity}`" in bounds for bounds in stated):
+                return replace(result, full_link=capacity)
+        return result
 
     searches = (
         replace(e, liveness=tuple(shorten(result, e.model.channel + EXTRA_LINK_CAPACITY) for result in e.liveness))
