@@ -264,7 +264,7 @@ def test_member_without_address_can_be_removed(command: tuple[str, ...], tmp_pat
 
 def test_node_rejoins_after_all_known_peers_replaced(command: tuple[str, ...], tmp_path: Path) -> None:
     with nodes(command, tmp_path, size=6, founders=3) as cluster:
-        eventually(lambda: cluster.status(2), "a node that answers")
+        eventually(lambda: all((cluster.status(n) or {}).get("leader") for n in (1, 2, 3)), "a leader of all founders")
         cluster.kill(1)
         for number in (4, 5, 6):
             cluster.start(number)
