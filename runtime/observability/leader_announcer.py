@@ -96,13 +96,14 @@ class LeaderAnnouncer:
         if (note := self.leaders.get_periodic_note()) is not None:
             self._send_note(note)
         now = self._loop.time()
+        if self._replica.is_suspended and self.leaders.missed_since is not None:
+            self.leaders.missed_since = now  # Whatever has suspended the node logs the reason.
         since = self.leaders.missed_since
         if (
             since is not None
             and now - since >= NO_LEADER_WARNING_SECONDS
             and now - self._warned_at >= 6 * NO_LEADER_WARNING_SECONDS
             and self.explain_uncertainty() is None
-            and not self._replica.is_suspended  # Whatever has suspended it logs the reason.
         ):
             self._warned_at = now
             log.warning(

@@ -319,8 +319,8 @@ class Rejoiner:
         newest = max(filter(None, (progress.entry, codec.read_state(self._replica.state))))
         return (
             f"note the newest entry that is left, {codec.format(newest)}, because starting over erases it. It may lack "
-            f"commits. Then stop your workers, {steps}. Start plain nodes, run `init`, and restore the value with "
-            "`write CONFIG --token TOKEN --version 0 VALUE` before any worker starts"
+            f"commits. Then stop your workers, {steps}. Start the nodes without "
+            "workers, run `init`, and restore the value with `write CONFIG --token TOKEN --version 0 VALUE`"
         )
 
     def _explain_missing_entry(self) -> str:

@@ -43,7 +43,8 @@ async def found_cluster(node: Node, report: Callable[[str], None]) -> str:
     await node.disk.flush()
     _require_running(node)
     if had_founded or not admission.has_founded:
-        return f"cluster {cluster} was bootstrapped earlier, so nothing was changed"
+        waiting = "" if (status := node.describe_rejoining()) is None else f". {status.reason}"
+        return f"cluster {cluster} was bootstrapped earlier, so nothing was changed{waiting}"
     return f"cluster {cluster} is bootstrapped"
 
 
