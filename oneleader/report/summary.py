@@ -37,6 +37,8 @@ def summarize_report(report: Report, width: int | None = None, *, is_for_author:
     gaps = [gap for gap in report.not_claimed if not is_for_author or get_kind(gap) not in GENERAL_GAPS]
     yield from format_list("Not claimed", gaps, width)
     if report.deployment is not None:
+        if is_for_author:
+            yield from format_list("Configuration", [f"{report.deployment.coverage.value} by these results"], width)
         yield from format_list("Configuration warnings", report.deployment.warnings, width)
     if is_for_author:
         assumed = len(report.assumptions) if report.standing.holds else 0

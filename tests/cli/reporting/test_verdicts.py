@@ -172,6 +172,8 @@ def test_report_is_unknown_if_its_configuration_is_not_covered(nodes, status):
     text = f"{COUNTER}safety natural: count >= 0\ncheck small: 2 nodes, count <= 1\n"
     result, _ = write_report(text, "--config", "node.toml", *QUICK)
     assert (result.returncode, run_cli("report", "--check", "out.html").returncode) == (status, 0)
+    (line,) = (line for line in result.stdout.splitlines() if line.startswith("  Configuration:"))
+    assert ("not covered" in line) == (status == 3)
 
 
 @pytest.mark.usefixtures("default_walks")
