@@ -83,7 +83,7 @@ class UpgradeFile(Part):
     carried: CarriedPart
     wrong_alone: Annotated[
         Literal["old", "new"] | None,
-        with_description("The spec that violates the property even without an upgrade; null if neither does."),
+        with_description("The spec that violates the property even without an upgrade; null if neither is known to."),
     ]
     out: Annotated[
         ClusterPart,

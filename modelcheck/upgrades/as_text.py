@@ -88,6 +88,10 @@ def state_answer(upgrade: Upgrade, old: str, new: str) -> str:
 
 
 def _describe_answer(upgrade: Upgrade, old: str, new: str) -> str:
+    if upgrade.is_cause_open and upgrade.violated_scenario is not None:
+        name = name_property(get_violated_property(upgrade.violated_scenario))
+        cause = f"{name} is violated, but the search of {old} alone did not finish, so the upgrade may not be the cause"
+        return f"unknown ({cause})" if upgrade.answer is Answer.UNKNOWN else cause
     return RESTART_ANSWERS[upgrade.answer] if upgrade.is_restart_only else format_answer(upgrade, old, new)
 
 
@@ -122,7 +126,7 @@ def explain_answer(upgrade: Upgrade, old: str, new: str) -> Iterator[str]:
     if upgrade.disjoint_quorums:
         yield upgrade.disjoint_quorums
         yield "if your cluster has another size, pass it with --nodes; otherwise exclude this case with `assume`"
-    elif upgrade.is_restart_only:
+    elif upgrade.is_restart_only and not upgrade.is_cause_open:
         yield from _describe_restart_result(upgrade.rolling, old, new)
         if get_violated_property(upgrade.rolling) not in ("", SOMEBODY_CAN_LEAD):
             yield from map(_suggest_begin, _find_reset_variables(upgrade, upgrade.rolling)[:1])
@@ -262,6 +266,9 @@ def _describe_violation(upgrade: Upgrade, failing: ScenarioResult, old: str, new
         yield f"{name} is violated in the run above"
     if upgrade.violated_alone is not None:
         yield f"fix {_name_violated_spec(upgrade, old, new)} first; `oneleader check` shows the violation"
+        return
+    if upgrade.is_cause_open:
+        yield f"it is unknown whether {old} has this violation even without an upgrade"
         return
     if upgrade.stopped is not None:
         yield from _describe_restart_result(upgrade.stopped, old, new)

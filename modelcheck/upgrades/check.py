@@ -14,6 +14,7 @@ from functools import cache, partial
 
 from oneleader.modelcheck.analysis.reductions import REBASED
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.models.needs import Need, merge_needs, rename_inputs
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
@@ -63,6 +64,16 @@ class ScenarioResult:
         return Answer.UNKNOWN if is_unconfirmed else self.decisive.answer
 
     @property
+    def is_cut_off(self) -> bool:
+        """Whether a limit or Ctrl-C has ended a search before it found a violation."""
+        searches = self.verdict.explorations
+        statuses = {search.stopped_after for search in searches}
+        statuses |= {search.outcome.status for search in searches if search.outcome is not None}
+        statuses |= {result.stopped for search in searches for result in search.liveness}
+        is_stopped = not statuses.isdisjoint((Status.TIME, Status.MEMORY, Status.CANCELLED))
+        return self.answer is not Answer.VIOLATED and (is_stopped or bool(self.verdict.skipped_models))
+
+    @property
     def trace(self) -> Trace | None:
         return self.decisive.trace
 
@@ -82,6 +93,7 @@ class Upgrade:
         back: The rollback, in which each node switches from the new spec to the old one once.
         freely: Each node switches any number of times, as when an upgrade is abandoned halfway.
         violated_alone: The spec that has the same violation even without an upgrade, if any.
+        is_cause_open: Whether a limit or Ctrl-C has left it open if the old spec has that violation too.
         stopped: The full-cluster restart, in which all nodes stop before any runs the new spec.
     """
 
@@ -106,6 +118,7 @@ class Upgrade:
     """The results within the lowest bounds, if the time was up before those within the real ones."""
     has_lowest_bounds: bool = False
     """Whether these are such results themselves, because they have a violation."""
+    is_cause_open: bool = False
 
     @property
     def not_decided(self) -> list[str]:
@@ -146,6 +159,10 @@ class Upgrade:
 
     @property
     def answer(self) -> Answer:
+        if self.is_cause_open and self.violated_scenario is not None:
+            # Such a property is left out if the old spec violates it, and the upgrade may then be safe.
+            shared = list_shared_names(self.old, self.new) - {SOMEBODY_CAN_LEAD}
+            return Answer.UNKNOWN if get_violated_property(self.violated_scenario) in shared else Answer.VIOLATED
         if self.violated_scenario is not None or self.disjoint_quorums:
             return Answer.VIOLATED
         is_proved = self.proof is None or not self.proof.reason
@@ -249,7 +266,7 @@ def check_upgrade(
 def _compare_quorums(upgrade: Upgrade, world: World) -> Upgrade:
     """Add a cluster with disjoint quorums. Unless the user has chosen the sizes, it may be a larger one."""
     mixed, searches = upgrade.rolling.mixed, upgrade.rolling.verdict.explorations
-    if upgrade.violated_alone is not None or upgrade.rolling.verdict.is_interrupted:
+    if upgrade.violated_alone is not None or upgrade.is_cause_open or upgrade.rolling.verdict.is_interrupted:
         return upgrade
     if world.within is None:
         return replace(upgrade, disjoint_quorums=find_disjoint_quorums(mixed))
@@ -282,12 +299,15 @@ def _check_scenarios(
         on_scenario(label)
         return plan(first, second, mode).check()
 
-    def find_violating_spec(name: str) -> Protocol | None:
+    def add_cause(upgrade: Upgrade, name: str) -> Upgrade:
         for spec in (old, new):
             on_scenario(f"{spec.name} alone")
-            if get_violated_property(plan(spec, spec, UpgradeMode.NEVER, world.claims & {name}).check()) == name:
-                return spec
-        return None
+            alone = plan(spec, spec, UpgradeMode.NEVER, world.claims & {name}).check()
+            if get_violated_property(alone) == name:
+                return replace(upgrade, violated_alone=spec)
+            if spec is old and alone.is_cut_off:
+                return replace(upgrade, is_cause_open=True)
+        return upgrade
 
     if stop:
         if len(new.kinds) > 1:
@@ -296,8 +316,8 @@ def _check_scenarios(
             )
         stopped = check_scenario(old, new, UpgradeMode.STOPPED, "full-cluster restart")
         name = get_violated_property(stopped)
-        alone = find_violating_spec(name) if name in world.claims else None
-        return Upgrade(old, new, stopped, stopped=stopped, violated_alone=alone)
+        upgrade = Upgrade(old, new, stopped, stopped=stopped)
+        return add_cause(upgrade, name) if name in world.claims else upgrade
     plan_rollback = cache(partial(plan, new, old, UpgradeMode.ONCE))
     plan_repeated = cache(partial(plan, old, new, UpgradeMode.FREELY))
     on_scenario("rolling upgrade")
@@ -313,8 +333,9 @@ def _check_scenarios(
             upgrade = replace(upgrade, freely=plan_repeated().check(background))
     if upgrade.violated_scenario is None:
         return upgrade
-    if (alone := find_violating_spec(get_violated_property(upgrade.violated_scenario))) is not None:
-        return replace(upgrade, violated_alone=alone)
+    upgrade = add_cause(upgrade, get_violated_property(upgrade.violated_scenario))
+    if upgrade.violated_alone is not None or upgrade.is_cause_open:
+        return upgrade
     if upgrade.rolling is upgrade.violated_scenario and len(new.kinds) == 1:
         upgrade = replace(upgrade, stopped=check_scenario(old, new, UpgradeMode.STOPPED, "full-cluster restart"))
     return upgrade

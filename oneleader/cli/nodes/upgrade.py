@@ -123,7 +123,7 @@ def _check_upgrade(
             on_scenario=context.report,
         )
         result = exit_if_incompatible(lambda: check_smallest_first(check, (old, new), world, options.run))
-        is_out_of_time = result.answer is Answer.UNKNOWN and options.run.is_expired
+        is_out_of_time = (result.answer is Answer.UNKNOWN or result.is_cause_open) and options.run.is_expired
         continuation = _format_continuation(request) if is_out_of_time else ""
         result = replace(result, obstacle=obstacle)
         if request.prove and result.answer is Answer.HOLDS:
