@@ -135,7 +135,9 @@ def list_conditions(explorations: Sequence[Exploration]) -> Iterator[Fact]:
         )
 
 
-def list_gaps(verdicts: Sequence[Verdict], columns: Columns, unrun_count: int) -> Iterator[Fact]:
+def list_gaps(
+    verdicts: Sequence[Verdict], columns: Columns, unrun_count: int, *, is_cut_off: bool = False
+) -> Iterator[Fact]:
     """Yield what the verdicts do not cover. `unrun_count` is the number of planned checks without a verdict."""
     explorations = list_explorations(columns)
     outcomes = [exploration.outcome for exploration in explorations if exploration.outcome is not None]
@@ -187,6 +189,10 @@ def list_gaps(verdicts: Sequence[Verdict], columns: Columns, unrun_count: int) -
             yield Fact(f"{short}, because a spec without `timed` can only test it", short)
     if skipped := [sizes for verdict in verdicts for sizes in _describe_skipped_models(verdict)]:
         short = f"{' and '.join(merge_sizes(skipped))} (not explored)"
+        if is_cut_off:  # The table may call these sizes tested.
+            models = [search.model for search in explorations if search.answer is Answer.UNKNOWN]
+            models += (model for verdict in verdicts for model in verdict.skipped_models)
+            short = f"the unfinished searches of {join_words(merge_sizes(map(describe_sizes_without_given, models)))}"
         yield Fact(f"models that were not explored: {'; '.join(dict.fromkeys(skipped))}", short)
     samples = (search.outcome.sampled for search in explorations if search.outcome and not search.is_timely)
     if walks := sum(sample.walks for sample in samples if sample is not None):

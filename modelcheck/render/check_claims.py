@@ -16,9 +16,11 @@ from oneleader.modelcheck.render.columns import (
     find_result,
     identify_columns,
     list_explorations,
+    merge_sizes,
 )
 from oneleader.modelcheck.render.facts import Fact
 from oneleader.modelcheck.render.layout import join_words
+from oneleader.modelcheck.render.verdict_table import describe_size
 from oneleader.modelcheck.search.table import Mark, Table
 from oneleader.modelcheck.search.verdict import PropertyResult, Result
 from oneleader.modelcheck.semantics.properties import FAILURE
@@ -26,10 +28,11 @@ from oneleader.spec.builtin import find_added_properties
 from oneleader.spec.protocol import PropertyKind
 
 CAVEAT = "caveat"
+PARTLY = "partly"
 
 
 def list_claims(
-    table: Table, columns: Columns, assumptions: Sequence[Fact], caveats: Sequence[Fact]
+    table: Table, columns: Columns, assumptions: Sequence[Fact], caveats: Sequence[Fact], *, is_cut_off: bool = False
 ) -> Iterator[Claim]:
     """Yield the claims, each with the facts about its properties. Only those with the same notes share a line."""
     protocol, properties = table.protocol, collect_properties(columns)
@@ -43,6 +46,12 @@ def list_claims(
         mark, notes = OK if grade is Mark.CHECKED else grade.value, _list_omissions(name, columns)
         if conditions := [fact.note for fact in caveats if fact.about == name]:
             mark = CAVEAT if mark == OK else mark
+        if is_cut_off and grade in (Mark.UNKNOWN, Mark.TESTED):
+            # The property is open, so a condition must not say that it holds.
+            conditions = [re.sub(r"^(holds|passes) ", "", text) for text in conditions]
+            checked = [describe_size(protocol, cell.size) for cell in table.get_row(name) if cell.mark is Mark.CHECKED]
+            if checked:
+                mark, notes = PARTLY, [f"checked for {join_words(merge_sizes(checked))}", *notes]
         notes += [*conditions, *filter(None, [describe_worst_time(name, columns)]), *_list_assumed(result, assumptions)]
         if classify(result) == LIVENESS:
             liveness.append(Claim(state_property(protocol, name), tuple(notes), mark))

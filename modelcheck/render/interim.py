@@ -16,6 +16,7 @@ from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import list_checked_properties
 
 GRADES = (Answer.HOLDS.value, "only safety holds", "only tested", "not decided")
+TESTED, NOT_DECIDED = GRADES.index("only tested"), GRADES.index("not decided")
 
 
 def describe_walks(walked: Sequence[Model], searches: Sequence[Exploration]) -> list[str]:
@@ -54,7 +55,7 @@ def describe_interim(record: Record, walked: Sequence[Model]) -> Iterator[str]:
 def describe_known_sizes(verdicts: Sequence[Verdict], walked: Sequence[Model]) -> str:
     """Say what is known about each size of an unfinished check, or nothing if all of them are open and untested.
 
-    A size has the weakest result of its models.
+    A size has the weakest result of its models. The best result comes first, and the others in the order of sizes.
     """
     grades: dict[str, int] = {}
     tested = {model.sizes for model in walked}
@@ -66,10 +67,14 @@ def describe_known_sizes(verdicts: Sequence[Verdict], walked: Sequence[Model]) -
             grades[_name_cluster(search)] = max(grades.get(_name_cluster(search), 0), evidence.index(True))
     conditions = describe_conditions([search for search in searches if grades.get(_name_cluster(search)) == 0])
     parts = []
-    for grade, text in enumerate(GRADES):
-        if sizes := merge_sizes(cluster for cluster, own in grades.items() if own == grade):
-            parts.append(f"{text} for {join_words(sizes)}" + (f" ({conditions})" if conditions and not grade else ""))
-    return "; ".join(parts) if any(grade < len(GRADES) - 1 for grade in grades.values()) else ""
+    best = min(grades.values(), default=NOT_DECIDED)
+    for grade in dict.fromkeys((best, *grades.values())):
+        sizes = merge_sizes(cluster for cluster, own in grades.items() if own == grade)
+        remark = f" ({conditions})" if conditions and not grade else ""
+        if grade == NOT_DECIDED and TESTED in grades.values():
+            remark = ", which the random walks left out"
+        parts.append(f"{GRADES[grade]} for {join_words(sizes)}{remark}")
+    return "" if best == NOT_DECIDED else "; ".join(parts)
 
 
 def _has_safety(search: Exploration) -> bool:

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import groupby
 
+from oneleader.modelcheck.render.columns import merge_sizes
 from oneleader.modelcheck.render.labels import name_property, summarize_properties
 from oneleader.modelcheck.render.layout import format_table
 from oneleader.modelcheck.search.table import Mark, Size, Table
@@ -26,8 +28,11 @@ def list_claim_rows(table: Table) -> list[str]:
     return [name for name in table.names if table.get_row(name) and name not in sanity]
 
 
-def format_differences(table: Table, width: int) -> Iterator[str]:
-    """Yield the table if the mark of some property depends on the size. Properties with the same marks share a line."""
+def format_differences(table: Table, width: int, *, is_compact: bool = False) -> Iterator[str]:
+    """Yield the table if the mark of some property depends on the size. Properties with the same marks share a line.
+
+    If it `is_compact`, adjacent sizes with the same marks share a column, and each label names only one thing.
+    """
     names = list_claim_rows(table)
     if all(len({cell.mark for cell in table.get_row(name)}) == 1 for name in names):
         return
@@ -39,12 +44,20 @@ def format_differences(table: Table, width: int) -> Iterator[str]:
         name_property(own[0]) if len(own) == 1 else summarize_properties(table.protocol, own, max_named=1)
         for own in groups.values()
     ]
-    heads = [describe_size(table.protocol, size).replace("any number of", "any").split(", ") for size in table.sizes]
-    columns = [
-        [*head, *(NOT_CHECKED if (mark := marks[index]) is None else mark.value for marks in groups)]
-        for index, head in enumerate(heads)
+    rows = [
+        (part, [NOT_CHECKED if mark is None else mark.value for mark in marks])
+        for label, marks in zip(labels, groups, strict=True)
+        for part in (label.split(", ") if is_compact else [label])
     ]
-    first = [*[""] * len(table.protocol.kinds), *(f"  {label}" for label in labels)]
+    sizes = [
+        (describe_size(table.protocol, size).replace("any number of", "any"), [words[index] for _, words in rows])
+        for index, size in enumerate(table.sizes)
+    ]
+    if is_compact:
+        alike = groupby(sizes, lambda column: column[1])
+        sizes = [(head, words) for words, own in alike for head in merge_sizes(size for size, _ in own)]
+    columns = [[*head.split(", "), *words] for head, words in sizes]
+    first = [*[""] * len(table.protocol.kinds), *(f"  {label}" for label, _ in rows)]
     parts = [[first]]
     for column in columns:
         if len(parts[-1]) > 1 and max(map(len, format_table(list(zip(*parts[-1], column, strict=True))))) > width:

@@ -11,9 +11,11 @@ from pathlib import Path
 import pytest
 
 from oneleader import api
+from oneleader.api.checking import plan_checks, run_checks
 from oneleader.cli.checking import check
 from oneleader.cli.nodes import upgrade
 from oneleader.cli.reporting import build, report
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.render.interim import describe_known_sizes
 from oneleader.modelcheck.search.random_runs import timely_runs
@@ -25,8 +27,11 @@ from oneleader.report.time_limit import TimeLimit
 from oneleader.report.verify import parse_report
 from tests.cli.elections import SOUND
 from tests.compiler import needs_compiler
+from tests.golden import assert_golden
 from tests.modelcheck.search.advice.test_coverage_gaps import CROWD, TRIO
 from tests.modelcheck.search.safety.test_full_links import STANDBY
+from tests.modelcheck.upgrades.test_shared_properties import CLAIM
+from tests.modelcheck.upgrades.test_shared_properties import SPEC as STORING
 from tests.support.commands import run_cli
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
@@ -95,6 +100,50 @@ def test_unfinished_check_is_unknown_and_continues_without_repeating(stages):
     assert run_cli(*shlex.split(command)).returncode == 0
     searched = {subject for name, subject in stages if subject and name != "stored result"}
     assert searched == {"4 nodes: elects"}
+
+
+@pytest.mark.usefixtures("default_walks")
+def test_unfinished_check_shows_what_is_known_about_each_size(stages):
+    Path("my.elect").write_text(SPEC.replace("4 nodes", "4, 5 nodes"))
+    stages.slow = lambda _, subject: subject == "4 nodes" and any(name == "random walks" for name, _ in stages)
+    result = run_cli("check", "my.elect", "--jobs", "1")
+    assert result.returncode == 3
+    assert_golden(Path(__file__).with_name("golden") / "check_out_of_time.txt", result.stdout)
+
+
+def interrupt():
+    raise KeyboardInterrupt
+
+
+@pytest.mark.usefixtures("reused_results")
+def test_interrupted_check_leads_with_what_is_known_and_continues_without_repeating(stages):
+    stages.slow = lambda _, subject: subject == "4 nodes: elects" and interrupt()
+    result = run_cli("check", "my.elect", "--jobs", "1", "--total-time", "inf")
+    assert result.returncode == 3
+    assert ": holds within bounds for 2 and 3 nodes; only safety holds for 4 nodes;" in result.stdout.splitlines()[-1]
+    command = " ".join(result.stdout.split()).partition("`oneleader ")[2].partition("`")[0]
+    stages.slow = None
+    stages.clear()
+    assert run_cli(*shlex.split(command)).returncode == 0
+    searched = {subject.partition(":")[0] for name, subject in stages if subject and name != "stored result"}
+    assert searched == {"4 nodes"}
+
+
+@pytest.mark.parametrize("options", [(), ("--stop",)])
+def test_upgrade_is_not_blamed_if_there_is_no_time_for_the_old_spec(options, stages, monkeypatch):
+    def check_upgrade(*arguments, original=upgrade.check_upgrade, **options):
+        def delay(label):
+            stages.now += 3600 * label.endswith(" alone")
+
+        return original(*arguments, **options | {"on_scenario": delay})
+
+    Path("old.elect").write_text(STORING.replace("stored := true", "stored := false") + CLAIM)
+    Path("new.elect").write_text(STORING + CLAIM)
+    monkeypatch.setattr(upgrade, "check_upgrade", check_upgrade)
+    result = run_cli("upgrade", "old.elect", "new.elect", "--jobs", "1", *options)
+    assert result.returncode == 3, result.stdout
+    command = " ".join(result.stdout.split()).partition("`oneleader ")[2].partition("`")[0]
+    assert run_cli(*shlex.split(command)).returncode == 0
 
 
 def test_json_has_the_usual_answers_and_leaves_the_command_to_standard_error(stages):
@@ -205,21 +254,20 @@ def test_code_that_an_unfinished_check_may_reach_is_not_vacuous(stages, monkeypa
     assert result.returncode == 3, result.stdout
 
 
-def test_unfinished_check_does_not_claim_a_size_whose_links_were_too_short(stages):
+@pytest.mark.parametrize("is_interrupted", [False, True])
+def test_unfinished_check_does_not_claim_a_size_whose_links_were_too_short(is_interrupted, stages):
     rows = "".join(f"\n    1 primary, {count} backup{'s' * (count > 1)}" for count in (1, 2, 3))
     text = STANDBY.replace("small: 1 primary, 1 backup", f"small:{rows}")
-    stages.slow = lambda _, subject: "2 backups" in subject
-    result = api.check(api.parse(f"{text}\nrecovers can_go_on: true\n"), jobs=1, seconds=60)
+    stages.slow = lambda _, subject: "2 backups" in subject and (not is_interrupted or interrupt())
+    plan = plan_checks(api.parse(f"{text}\nrecovers can_go_on: true\n"), (), None, ())
+    result = run_checks(plan, RunContext(jobs=1).until(stages.now + 60))
     assert result.table.get_cell("no_split_brain", (1, 1)).mark is Mark.UNKNOWN
     assert not describe_known_sizes(result.verdicts, ())
 
 
 def test_interrupted_upgrade_does_not_pass_with_the_lowest_bounds(monkeypatch):
-    def interrupt(_run):
-        raise KeyboardInterrupt
-
     Path("my.elect").write_text(SPEC.replace("2, 3 nodes, term <= 1", "2 nodes, term <= 2"))
-    monkeypatch.setattr(conclusions, "wait_for_checks", interrupt)
+    monkeypatch.setattr(conclusions, "wait_for_checks", lambda _: interrupt())
     result = run_cli("upgrade", "my.elect", "my.elect", "--no-back", "--jobs", "1")
     assert result.returncode == 3, result.stdout
 

@@ -34,19 +34,27 @@ STATES_FACTOR = 4
 """If the result would otherwise be unknown, the search may take this many times the states of the first one."""
 
 
-def account_for_full_links(verdict: Verdict, check: Check, options: Options) -> Verdict:
-    """Return the verdict of a finished check, corrected for the safety searches in which a link has filled up."""
+def account_for_full_links(
+    verdict: Verdict, check: Check, options: Options, *, is_interrupted: bool = False
+) -> Verdict:
+    """Return the verdict of a finished check, corrected for the safety searches in which a link has filled up.
+
+    After Ctrl-C, no further search starts, and a result that needs one is withdrawn.
+    """
     searches = list(verdict.explorations)
     for index, search in enumerate(searches):
-        searches[index] = corrected = correct_for_full_link(search, check, options)
-        if corrected is not search and (corrected.answer is Answer.VIOLATED or corrected.is_interrupted):
+        searches[index] = corrected = correct_for_full_link(search, check, options, is_interrupted=is_interrupted)
+        if corrected is not search and corrected.answer is Answer.VIOLATED:
             break
+        is_interrupted |= corrected.is_interrupted
     if all(new is old for new, old in zip(searches, verdict.explorations, strict=True)):
         return verdict
     return build_verdict(verdict.protocol, verdict.check, searches, verdict.skipped_models)
 
 
-def correct_for_full_link(search: Exploration, check: Check, options: Options) -> Exploration:
+def correct_for_full_link(
+    search: Exploration, check: Check, options: Options, *, is_interrupted: bool = False
+) -> Exploration:
     """Return one result of a check, corrected in the same way."""
     model = search.model
     if not _may_depend_on_links(search):
@@ -54,6 +62,8 @@ def correct_for_full_link(search: Exploration, check: Check, options: Options) -
     is_stated = model.channel != DEFAULT_CHANNEL or all(row.channel for row in check.rows if model.sizes in row.sizes)
     if is_stated:
         return _add_condition(search, model.channel)
+    if is_interrupted:
+        return _report_stop(search, Status.CANCELLED, options)
     try:
         options.run.check()
         longer = _search_longest_links(search, options)

@@ -99,9 +99,10 @@ class Conclusions:
             if not has_reason and (waiting := [entry for entry in group if entry.is_open]):
                 self._agenda.record.stop(waiting[0], status, options.run)
             verdict = self._build(group, status)
+            # There is no time for longer links, so a size that needs them is withdrawn.
+            check = self._request.checks[len(self.verdicts)]
+            verdict = account_for_full_links(verdict, check, options, is_interrupted=status is Status.CANCELLED)
             if status is not Status.CANCELLED:
-                # There is no time for longer links, so a size that needs them is withdrawn.
-                verdict = account_for_full_links(verdict, self._request.checks[len(self.verdicts)], options)
                 verdict = self._confirm(verdict, options)
             self._publish(verdict)
 
