@@ -12,7 +12,7 @@ from oneleader.runtime.node import open_node
 from oneleader.runtime.observability import leader_announcer
 from oneleader.runtime.process import Name
 from oneleader.runtime.wire import Letter, codec_of
-from tests.runtime.node_support import SHORT, settings
+from tests.runtime.node_support import SHORT, founded
 from tests.runtime.observability.leader_announcer_support import follow, led_by_the_first
 
 pytestmark = pytest.mark.slow
@@ -65,7 +65,7 @@ def test_leaderless_node_logs_diagnosis(
     monkeypatch.setattr(leader_announcer, "NO_LEADER_WARNING_SECONDS", 0.2)
 
     async def main() -> None:
-        async with open_node(settings(tmp_path, ports, 1, SHORT), PROCESS) as node:
+        async with open_node(founded(tmp_path, ports, 1, SHORT), PROCESS) as node:
             while not any("cluster test, this node has had no known leader for" in one for one in caplog.messages):
                 await asyncio.sleep(0.01)
             assert node.status().leader is None
