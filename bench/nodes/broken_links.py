@@ -205,6 +205,7 @@ def _prepare_node(member: int, folder: Path, package: str) -> tuple[str, ...]:
     """
     file = folder / f"node{member}.toml"
     lines = [f'cluster = "links"\nnode = "node{member}"\nstate = "{folder}/node{member}.state"']
+    lines += ["exclusive = false"] if "prevote" in package else []
     lines += ['http = "127.0.0.1:8000"\ninsecure = true\n[members]']
     lines += [f'node{peer} = "{SUBNET}.{peer}:7000"' for peer in MEMBERS]
     file.write_text("\n".join(lines) + "\n", encoding="utf-8")
