@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 
-from oneleader.given_values import GivenValuesError
+from oneleader.given_values import GivenValuesError, format_given
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.sizing.compare.zones import Layout
 from oneleader.spec import protocol as ir
@@ -14,8 +14,6 @@ from oneleader.spec.traversal import find_nodes
 from oneleader.spec.types import EnumType, IntType, NatType, Value
 
 ZONE_NAME = re.compile(r"(^|_)(zone|az)(_id|_name)?$")
-PLACE_NAME = re.compile(r"zone|region|data_?cent|(^|_)(rack|location|(az|dc|site)(_|$))")
-"""The names of constants that say where a node runs, although perhaps not in which zone."""
 
 
 def derive_zone_values(
@@ -31,39 +29,42 @@ def derive_zone_values(
         limits: The largest value of the `nat` constants that have a bound.
 
     Raises:
-        GivenValuesError: The values are ambiguous, or the user's contradict the placement.
+        GivenValuesError: The spec reads a constant that the placement does not determine, or
+            the user's values contradict the placement.
     """
-    zones, derived = layout.list_zones(), {}
+    zones, derived, missing = layout.list_zones(), {}, {}
     for (kind, name), values in current:
         variable = protocol.kind(kind).variable(name)
-        if not _may_be_place(protocol, variable) or _groups_alike(values[: len(zones)], zones):
+        if not _count_reads(protocol, variable):  # Its values cannot change any result.
             continue
+        is_zone, is_alike = _names_zone(variable), _groups_alike(values[: len(zones)], zones)
+        labels = _list_labels(variable, len(layout.counts), limits) if is_zone else []
         if name in stated:
-            if ZONE_NAME.search(name):
+            if is_zone and not is_alike:
                 raise GivenValuesError(
                     f"{name}={stated[name]} does not group the nodes as --zones {layout} does; the zones receive the "
                     "nodes in order"
                 )
-            continue
-        labels = _list_labels(variable, len(layout.counts), limits)
-        if not ZONE_NAME.search(name) or len(labels) < len(layout.counts) or _has_special_values(protocol, variable):
-            example = ",".join(labels[zone % len(labels)] for zone in zones)
-            reason = f"has only {len(labels)} values" if len(labels) < len(layout.counts) else "may depend on the zone"
-            raise GivenValuesError(
-                f"the constant `{name}` {reason}, and --zones {layout} does not determine it; pass one value for each "
-                f"node, as in --given {name}={example}"
-            )
-        derived[name] = ",".join(labels[zone] for zone in zones)
+        elif len(labels) < len(layout.counts) or _has_special_values(protocol, variable):
+            example = ",".join(labels[zone % len(labels)] for zone in zones) if labels else None
+            missing[name] = f"{name}={example}" if example else format_given((((kind, name), values),))[0]
+        elif not is_alike:
+            derived[name] = ",".join(labels[zone] for zone in zones)
+    if missing:
+        names = " and ".join(f"`{name}`" for name in missing)
+        options = " ".join(f"--given {value}" for value in missing.values())
+        raise GivenValuesError(
+            f"the figures depend on {names}, which --zones {layout} does not determine; the zones receive the nodes in "
+            f"order, so pass one value for each node, as in {options}"
+        )
     return derived
 
 
-def _may_be_place(protocol: Protocol, variable: Variable) -> bool:
-    if variable.given is GivenConstraint.DISTINCT or not isinstance(variable.type, EnumType | IntType | NatType):
-        return False
-    if not _count_reads(protocol, variable):  # Its values cannot change any result.
-        return False
-    is_label = isinstance(variable.type, EnumType) and _count_paired_reads(protocol, variable) > 0
-    return is_label or PLACE_NAME.search(variable.name) is not None
+def _names_zone(variable: Variable) -> bool:
+    is_label = variable.given is not GivenConstraint.DISTINCT and isinstance(
+        variable.type, EnumType | IntType | NatType
+    )
+    return is_label and ZONE_NAME.search(variable.name) is not None
 
 
 def _groups_alike(values: Sequence[Value], zones: Sequence[int]) -> bool:

@@ -59,15 +59,12 @@ def test_interchangeable_values_follow_the_placement():
 
 
 def test_values_that_already_match_are_kept():
-    assert derive((1, 1, 1), guard=" and zone != north") == {}
+    assert derive((1, 1, 1)) == {}
     assert derive((2, 1), stated={"zone": "north,north,east"}) == {}
 
 
 def test_other_constants_are_left_alone():
     assert derive((2, 1), name="region", spans="true") == {}
-    assert derive((2, 1), name="priority", type="int 1..3", guard=" and priority > 1", spans="true") == {}
-    for name in ("track", "allocation"):
-        assert derive((2, 1), name=name, type="int 1..3", guard=f" and {name} > 1", spans="true") == {}
     assert derive((1, 1, 1), name="region", stated={"region": "east,east,west"}) == {}
 
 
@@ -76,6 +73,7 @@ def test_other_constants_are_left_alone():
     [
         ((2, 1), {"guard": " and zone != north"}),
         ((2, 1), {"type": "int 1..3", "guard": " and zone > 1"}),
+        ((1, 1, 1), {"guard": " and zone != north"}),
         ((2, 1), {"name": "region"}),
         ((2, 1), {"name": "hall"}),
         ((1, 1, 1, 1), {}),
@@ -85,6 +83,15 @@ def test_other_constants_are_left_alone():
 def test_ambiguous_or_contradictory_values_are_refused(counts, options):
     with pytest.raises(GivenValuesError, match="--zones"):
         derive(counts, **options)
+
+
+@pytest.mark.parametrize("counts", [(1, 1), (1, 1, 1), (2, 2, 1)])
+@pytest.mark.parametrize(("name", "type", "test"), [("in_primary_zone", "bool", ""), ("rank", "int 1..3", " > 1")])
+def test_no_constant_that_a_handler_reads_is_guessed(counts, name, type, test):
+    options = {"name": name, "type": type, "guard": f" and {name}{test}", "spans": "true"}
+    with pytest.raises(GivenValuesError, match=f"--given {name}=") as raised:
+        derive(counts, **options)
+    assert derive(counts, stated={name: str(raised.value).rpartition("=")[2]}, **options) == {}
 
 
 @needs_compiler
