@@ -24,6 +24,7 @@ _STANDARD = NormalDist()
 _NUMBER = r"([0-9]{1,12}(?:\.[0-9]+)?)"
 """The number of digits is limited, because longer numbers are implausible and could overflow to infinity."""
 _TIME = f"({DURATION_PATTERN})"
+SEQUENCE_NUMBERS = 2**16
 _SEQUENCE_NUMBER = re.compile(r"(?:seq|icmp_req)[= ](\d{1,9})")
 _SUMMARY = re.compile(r"(\d{1,9})(?: [^\d,=\n]+,|, [^\d,=\n]+ =) (\d{1,9})(?= received|[ ,][^%\n]*\n?[^%\n]*%)")
 """The numbers of sent and answered pings. In other languages than English, the lost percentage must follow."""
@@ -185,7 +186,7 @@ def parse_distribution(text: str, where: str) -> Distribution:
 def parse_round_trips(lines: Sequence[str], name: str, where: str) -> Empirical:
     """Parse measured round-trip times, and return the distribution of one-way times, which are half as long.
 
-    Each line holds one time, in milliseconds or with a unit. Blank lines and lines that start with `#` are ignored. The
+    Each line holds one time, in milliseconds or with a unit. Blank lines are ignored, and `#` starts a comment. The
     output of `ping` is also accepted.
 
     Raises:
@@ -194,9 +195,9 @@ def parse_round_trips(lines: Sequence[str], name: str, where: str) -> Empirical:
     times: list[float] = []
     unparsed: list[tuple[int, str]] = []
     replies = 0
+    lines = [line.partition("#")[0] for line in lines]
     for number, line in enumerate(lines, 1):
-        stripped = line.strip()
-        if not stripped or stripped.startswith("#"):
+        if not (stripped := line.strip()):
             continue
         if (reply := _REPLY.search(stripped)) is not None:
             replies += 1
@@ -220,21 +221,38 @@ def parse_round_trips(lines: Sequence[str], name: str, where: str) -> Empirical:
 def _measure_reply_rate(lines: Sequence[str]) -> float:
     """Return the fraction of pings that got a reply, from the summary of each run or else its sequence numbers."""
     sent = received = 0
-    for run in re.split(r"(?m)^\s*(?:PING|Pinging)", "\n".join(line for line in lines if not line.startswith("#"))):
+    for run in re.split(r"(?m)^\s*(?:PING|Pinging)", "\n".join(lines)):
         numbers = [(int(m[1]), m.string) for m in map(_SEQUENCE_NUMBER.search, run.split("\n")) if m]
         if summaries := _SUMMARY.findall(run):
             sent += sum(int(count) for count, _ in summaries)
             received += sum(int(count) for _, count in summaries)
         elif numbers:
-            # The numbers start again when they wrap around, and where the replies of two runs were joined.
-            falls = [i for i in range(1, len(numbers)) if numbers[i][0] < min(numbers[i - 1][0] // 2, 100)]
-            for part in (numbers[start:end] for start, end in pairwise((0, *falls, len(numbers)))):
-                sent += max(part)[0] - min(part)[0] + 1
+            for part in _split_runs(numbers):
+                sent += _count_sent({number for number, _ in part})
                 received += len({number for number, line in part if _REPLY.search(line)})
         else:
             received += (replies := len(_REPLY.findall(run)))
             sent += replies + run.count("Request timed out")
     return min(1.0, received / sent) if sent and received else 1.0
+
+
+def _split_runs(numbers: Sequence[tuple[int, str]]) -> list[Sequence[tuple[int, str]]]:
+    """Split numbered lines where the replies of two runs were joined, unless they are only out of order."""
+    falls = [i for i in range(1, len(numbers)) if numbers[i][0] < min(numbers[i - 1][0] // 2, 100)]
+    parts = [numbers[start:end] for start, end in pairwise((0, *falls, len(numbers)))]
+    # Runs start with the same few numbers, so a split is wrong if it leaves far more gaps than the lines have together.
+    distinct = [{number for number, _ in part} for part in parts]
+    everything = set[int]().union(*distinct)
+    gaps, common_gaps = sum(_count_sent(own) - len(own) for own in distinct), _count_sent(everything) - len(everything)
+    repeats = sum(map(len, distinct)) - len(everything)
+    return parts if repeats and gaps <= common_gaps * len(parts) + repeats else [numbers]
+
+
+def _count_sent(numbers: set[int]) -> int:
+    """Return the length of the shortest range with all sequence numbers, which may wrap around."""
+    ordered = sorted(numbers)
+    wrapped = (SEQUENCE_NUMBERS - (high - low) for low, high in pairwise(ordered))
+    return min([ordered[-1] - ordered[0], *(length for length in wrapped if length > 0)]) + 1
 
 
 def read_round_trips(path: Path, where: str) -> Empirical:

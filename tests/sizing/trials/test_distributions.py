@@ -189,3 +189,19 @@ REPLIES = "".join(f"64 bytes from b: icmp_seq={number} ttl=64 time=1 ms\n" for n
 def test_lost_pings_give_the_one_way_loss(text, answered, tmp_path):
     (file := tmp_path / "ping.txt").write_text(text)
     assert (1 - read_round_trips(file, "--round-trips").loss) ** 2 == pytest.approx(answered)
+
+
+@pytest.mark.parametrize(("missing", "runs"), [((), 1), ((7, 300), 1), ((), 2)])
+def test_the_order_of_pings_does_not_change_the_loss(missing, runs, tmp_path):
+    lines = [f"icmp_seq={number} time=1 ms\n" for number in range(1, 401) if number not in missing] * runs
+    for order in lines, lines[::-1], sorted(lines), Random(1).sample(lines, len(lines)):
+        (file := tmp_path / "ping.txt").write_text("".join(order))
+        assert (1 - read_round_trips(file, "--round-trips").loss) ** 2 == pytest.approx(1 - len(missing) / 400)
+
+
+def test_a_comment_may_follow_a_time(tmp_path):
+    (file := tmp_path / "times.txt").write_text(
+        "40  # a to b\n40 ms # was time=90 ms\n  # 9 packets transmitted, 1 received\n"
+    )
+    delays = read_round_trips(file, "--round-trips")
+    assert (delays.quantile(0), delays.quantile(1), delays.loss) == (0.02, 0.02, 0)
