@@ -2,6 +2,7 @@
 
 A heartbeat renews the lease, counted from when it was sent, as soon as a quorum has answered it. The lease lapses if
 no answer to a later heartbeat arrives before it ends, because messages are late or lost, or because a process pauses.
+Pauses of different processes may overlap or follow each other, but no process is taken to pause twice within one lease.
 The rate follows from the distributions of the environment, so it needs no sampling. Times are rounded up throughout.
 """
 
@@ -27,17 +28,28 @@ DELAY_STEPS = 256
 """The number of steps in which the delay of a heartbeat is raised to the length of the lease."""
 TAIL_LEVELS = (*(1 - step / 32 for step in range(30)), *(0.08 / 1.3**step for step in range(100)))
 """The tail probabilities at which a distribution is cut into discrete values."""
+LONGEST_SECONDS = 86_400.0
+"""The time that stands for the infinite end of a distribution in its mean."""
 
 
 @immutable
 class _Tail:
-    """A discrete distribution. `beyond[i]` is the probability of `values[i]` or more."""
+    """A discrete distribution. `beyond[i]` is the probability of `values[i]` or more.
+
+    `moments[i]` is the part of the mean that these values contribute.
+    """
 
     values: tuple[float, ...]
     beyond: tuple[float, ...]
+    moments: tuple[float, ...]
 
     def exceeds(self, seconds: float) -> float:
         return self.beyond[bisect_right(self.values, seconds)]
+
+    def average_excess(self, seconds: float) -> float:
+        """Return the mean time by which a value exceeds `seconds`."""
+        first = bisect_right(self.values, seconds)
+        return max(self.moments[first] - seconds * self.beyond[first], 0.0)
 
 
 @immutable
@@ -146,8 +158,23 @@ class _Leader:
                 # Each lost heartbeat before the pause leaves one period less.
                 losses = range(max(math.ceil(left / self.heartbeat), 0) + 1 if lost else 1)
                 misses = (lost**n * self._miss_all(left - n * self.heartbeat, self.place.everyone) for n in losses)
-                chance += (earlier - later) * min(sum(misses), 1.0)
+                # The followers may hold up the first heartbeat after the pause, or the last ones before it.
+                overlaps = 2 * self._miss_in_pauses(pauses, self.lease - number * step)
+                chance += (earlier - later) * min(sum(misses) + overlaps, 1.0)
         return min(chance + delays[-1], 1.0)
+
+    def _miss_in_pauses(self, pauses: Pauses, seconds: float) -> float:
+        """Return how much likelier the followers' pauses make it that no quorum answers within `seconds` from now."""
+        lengths, answers = _tabulate_lengths(pauses.lasting), self.place.everyone
+        lost, delay = 1 - (1 - self.world.loss) ** 2, self.world.delay.quantile(0.5)
+        with_pauses, without_pauses = [0.0, 1.0], [0.0, 1.0]
+        for distance, present, absent in answers.vertices:
+            slack = seconds - 2 * JITTER_FACTOR * (delay + distance) - PROCESSING_SECONDS
+            silent = lost ** max(math.ceil(slack / self.heartbeat), 0)
+            paused = min(lengths.average_excess(slack) / pauses.apart, 1.0)
+            for chances, late in ((with_pauses, silent + (1 - silent) * paused), (without_pauses, silent)):
+                chances.append(late * chances[absent] + (1 - late) * chances[present])
+        return max(with_pauses[answers.root] - without_pauses[answers.root], 0.0)
 
     def _lapse_in_other_pauses(self, pauses: Pauses) -> float:
         """Return the sum over the followers of the probability that one of its pauses causes a lapse."""
@@ -169,7 +196,9 @@ def _discretize(distribution: Distribution) -> list[tuple[float, float]]:
 
 def _tabulate(outcomes: Iterable[tuple[float, float]]) -> _Tail:
     values, chances = zip(*sorted(outcomes), strict=True)
-    return _Tail(values, tuple(accumulate(reversed(chances), initial=0.0))[::-1])
+    parts = [min(value, LONGEST_SECONDS) * chance for value, chance in zip(values, chances, strict=True)]
+    beyond, moments = (tuple(accumulate(reversed(terms), initial=0.0))[::-1] for terms in (chances, parts))
+    return _Tail(values, beyond, moments)
 
 
 @lru_cache(maxsize=8)

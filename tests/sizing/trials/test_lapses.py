@@ -1,5 +1,8 @@
 """Compare the calculated rate of lease lapses with the replicas that a deployed node runs."""
 
+from bisect import bisect_right
+from dataclasses import replace
+from itertools import pairwise
 from random import Random
 
 import pytest
@@ -16,6 +19,8 @@ from oneleader.sizing.trials.world import Pauses, World
 from tests.recipes.recipes_support import edit_production
 
 PAUSES = 150
+RARELY = 1e8
+"""The seconds between pauses at which they do not overlap."""
 
 
 def count_interruptions(world, nodes, lease, heartbeat, paused):
@@ -53,10 +58,13 @@ def count_interruptions(world, nodes, lease, heartbeat, paused):
     ],
 )
 def test_the_rate_bounds_that_of_replicas_closely(nodes, lease, heartbeat, lasting, loss):
-    world = World(Constant(0.02), loss, pauses=Pauses(1.0, lasting), lease=LeaseSettings())
+    world = World(Constant(0.02), loss, pauses=Pauses(RARELY, lasting), lease=LeaseSettings())
     observed = count_interruptions(world, nodes, lease, heartbeat, "leader")
     observed += (nodes - 1) * count_interruptions(world, nodes, lease, heartbeat, "follower")
     calculated = estimate_lapse_rate(world, nodes, lease, heartbeat)
+    calculated = round(
+        RARELY * (calculated - estimate_lapse_rate(replace(world, pauses=None), nodes, lease, heartbeat)), 6
+    )
     assert (observed == 0) == (calculated == 0)
     assert observed - 0.1 <= calculated <= 2 * observed
 
@@ -70,7 +78,7 @@ def test_lost_heartbeats_follow_the_closed_form():
 def test_the_leader_in_the_most_distant_zone_counts():
     near = World(Constant(0.001), pauses=Pauses(60, Constant(0.2)))
     far = World(near.delay, pauses=near.pauses, distances=((0, 0, 0.04), (0, 0, 0.04), (0.04, 0.04, 0)))
-    assert estimate_lapse_rate(near, 3, 0.3, 0.05) == 0 < estimate_lapse_rate(far, 3, 0.3, 0.05)
+    assert estimate_lapse_rate(near, 3, 0.3, 0.05) < 1e-6 < 1e-3 < estimate_lapse_rate(far, 3, 0.3, 0.05)
 
 
 def test_a_longer_lease_lapses_less_often():
@@ -95,3 +103,38 @@ def test_the_quorums_are_those_of_the_spec(zones, followers):
     ground, _ = build_sweep(protocol, {"node": 3}, given, world, infer_timer_roles(protocol), 1, {})
     rate = estimate_lapse_rate(world, 3, 0.35, 0.1, ground.lease.quorums)
     assert rate == pytest.approx((1 - 0.9**2) ** (3 * followers) / 0.1)
+
+
+def simulate_lapses(random, nodes, lease, heartbeat, hop, pause, apart, seconds):
+    """Count the lapses in a plain timeline of heartbeats. No process pauses twice within a lease."""
+    starts = [[-apart * (1 + random.random())] for _ in range(nodes)]
+    for own in starts:
+        while own[-1] < seconds:
+            own.append(own[-1] + pause + lease + random.expovariate(1 / (apart - pause - lease)))
+
+    def wake(node, time):
+        return max(time, starts[node][bisect_right(starts[node], time) - 1] + pause)
+
+    sent, renewals = 0.0, []
+    while sent < seconds:
+        answers = sorted(wake(node, sent + hop) + hop for node in range(1, nodes))
+        renewals.append((wake(0, answers[nodes // 2 - 1]), sent + lease))
+        sent = wake(0, sent + heartbeat)
+    # The answers that a pause has held up arrive together, and end one lapse.
+    return len({arrival for (_, end), (arrival, _) in pairwise(renewals) if arrival > end})
+
+
+@pytest.mark.parametrize("seed", range(8))
+def test_overlapping_pauses_agree_with_a_plain_simulation(seed):
+    random, nodes = Random(seed), 2 + seed % 4
+    pause, hop, heartbeat = random.uniform(0.4, 0.6), random.uniform(0.001, 0.01), random.uniform(0.06, 0.1)
+    lease, apart, seconds = pause + heartbeat + 2 * hop + random.uniform(0.03, 0.1), random.uniform(2, 3), 3000
+    observed = simulate_lapses(random, nodes, lease, heartbeat, hop, pause, apart, seconds)
+    world = World(Constant(hop), pauses=Pauses(apart, Constant(pause)))
+    assert observed >= 10
+    assert 0.7 * observed <= seconds * estimate_lapse_rate(world, nodes, lease, heartbeat) <= 2 * observed
+
+
+def test_rare_overlaps_are_counted():
+    world = World(Constant(0.00675), pauses=Pauses(60, Constant(0.3)))
+    assert 30 < 1 / (86_400 * estimate_lapse_rate(world, 3, 0.47, 0.047)) < 50
