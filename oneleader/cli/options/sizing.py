@@ -38,8 +38,8 @@ Pauses = Annotated[
 class CompareOptions:
     """Compare the fault tolerance and cost of cluster sizes.
 
-    The command reports the tolerated failures, availability, write latency and failover time of each size. With
-    --pauses, it also checks the timers. Exit status: 0 complete, 1 a size violates a property, 2 bad input, 3 a result
+    The command reports the tolerated failures, availability, write latency and failover time of each size. It
+    also checks the timers. Exit status: 0 complete, 1 a size violates a property, 2 bad input, 3 a result
     is unknown.
 
     Examples:

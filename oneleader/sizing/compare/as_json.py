@@ -315,7 +315,7 @@ class PlacementPart(Part):
 
 
 class TimerAdvicePart(Part):
-    """The timers for the pauses of `--pauses`."""
+    """The timers for the pauses of `--pauses`, or for a network that may be too slow for the current ones."""
 
     cluster: Annotated[str, with_description("The size or the placement for which the timers were tried.")]
     world: WorldPart

@@ -110,7 +110,7 @@ class SizeResult:
 
 @immutable
 class TimerAdvice:
-    """The timers for one size or placement in an environment with pauses.
+    """The timers for one size or placement in an environment with pauses or a slow network.
 
     Attributes:
         cluster: The title of the size or the placement.

@@ -1,4 +1,4 @@
-"""Say whether the timers suit the pauses, and which ones to configure if they do not."""
+"""Say whether the timers suit the round trips and the pauses, and which ones to configure if they do not."""
 
 from __future__ import annotations
 
@@ -12,11 +12,13 @@ from oneleader.sizing.tune.report import describe_frequency, format_configuratio
 
 def format_timer_advice(advice: TimerAdvice, width: int) -> list[str]:
     current, recommended, pauses = advice.current, advice.recommended, advice.world.pauses
-    assert pauses is not None
+    cause = "round trips" if pauses is None else "pauses"
     if current is None or advice.ground is None:
-        return list(wrap(f"The timers were not checked against the pauses: {advice.problem}.", width))
+        return list(wrap(f"The timers were not checked against the {cause}: {advice.problem}.", width))
     subject = "The given timers" if advice.ground.timers else "The spec's timers"
-    situation = f"{advice.cluster} with pauses of {pauses.lasting} every {format_seconds(pauses.apart)}"
+    situation = f"{advice.cluster} with these round trips"
+    if pauses is not None:
+        situation = f"{advice.cluster} with pauses of {pauses.lasting} every {format_seconds(pauses.apart)}"
     if recommended is not None and recommended.setting.own:
         return list(wrap(f"{subject} suit {situation} ({_describe_interruptions(recommended)}).", width))
     verdict = f"{subject} do not suit {situation} ({_describe_interruptions(current)})."

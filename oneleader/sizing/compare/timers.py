@@ -1,4 +1,4 @@
-"""Decide whether the timers of a spec suit an environment with pauses, and otherwise let `tune` choose some."""
+"""Decide whether the timers of a spec suit an environment, and otherwise let `tune` choose some."""
 
 from __future__ import annotations
 
@@ -8,9 +8,11 @@ from oneleader.given_values import convert_for_nodes
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.runtime.simulation.cluster import ImpossibleStepError, TwoLeadersError
 from oneleader.sizing.compare.advice import list_choices
-from oneleader.sizing.compare.columns import list_columns
+from oneleader.sizing.compare.columns import Column, list_columns
 from oneleader.sizing.compare.request import Request
 from oneleader.sizing.compare.result import Comparison, TimerAdvice
+from oneleader.sizing.trials.lapses import estimate_lapse_rate
+from oneleader.sizing.trials.measurements import SECONDS_PER_DAY
 from oneleader.sizing.trials.pool import Workers, start_workers
 from oneleader.sizing.trials.probe import SweepParameters, build_sweep
 from oneleader.sizing.trials.settings import Setting, list_settings
@@ -22,11 +24,16 @@ from oneleader.sizing.tune.validation import choose_and_validate, measure_again
 ALLOWED_INTERRUPTIONS_PER_DAY = 1.0
 
 
-def advise_on_timers(comparison: Comparison, request: Request, world: World, run: RunContext) -> TimerAdvice:
-    """Return the advice for the first recommended column, or else for the first one. `world` has the pauses."""
-    protocol, column = comparison.protocol, (*list_choices(comparison), *list_columns(comparison))[0]
-    world = replace(world, given=convert_for_nodes(column.size.model.given))
-    world = world if column.placement is None else column.placement.layout.spread(world)
+def advise_on_timers(comparison: Comparison, request: Request, world: World, run: RunContext) -> TimerAdvice | None:
+    """Return the advice for the first recommended column, or else for the first one.
+
+    If `world` has no pauses, only the columns with too slow a network count, and there may be none.
+    """
+    protocol, columns = comparison.protocol, (*list_choices(comparison), *list_columns(comparison))
+    column = next((own for own in columns if world.pauses is not None or _is_network_slow(request, own)), None)
+    if column is None:
+        return None
+    world = _place(world, column)
     advice = TimerAdvice(column.title, world)
     if protocol.timed:
         return replace(advice, problem="other timers would invalidate the verification of a timed spec")
@@ -48,12 +55,40 @@ def advise_on_timers(comparison: Comparison, request: Request, world: World, run
         return replace(advice, problem=f"a simulated run violated safety: {error}")
 
 
+def _place(world: World, column: Column) -> World:
+    world = replace(world, given=convert_for_nodes(column.size.model.given))
+    return world if column.placement is None else column.placement.layout.spread(world)
+
+
+def _is_network_slow(request: Request, column: Column) -> bool:
+    """Return whether heartbeats are too often answered only after the lease, or else the shortest election timeout.
+
+    This calculation spares most comparisons a simulation. A timed spec states its own limit on delays.
+    """
+    protocol, size, assumptions = request.protocol, column.size, request.assumptions
+    try:
+        roles = infer_timer_roles(protocol)
+    except TimerRolesError:
+        return False
+    sizes = {kind.name: count for kind, count in zip(protocol.kinds, size.sizes, strict=True)}
+    world = _place(assumptions.world, column)
+    ground, own = build_sweep(
+        protocol, sizes, size.model.given, world, roles, assumptions.plan.seed, assumptions.timers
+    )
+    if protocol.timed or not own.heartbeat or (ground.lease is not None and sizes[ground.lease.kind] < 2):
+        return False
+    if ground.lease is not None:
+        return ground.start_measurement(own).lapses_per_day > ALLOWED_INTERRUPTIONS_PER_DAY
+    rate = estimate_lapse_rate(world, size.nodes, own.start, own.heartbeat)
+    return rate * SECONDS_PER_DAY > ALLOWED_INTERRUPTIONS_PER_DAY
+
+
 def _measure(
     advice: TimerAdvice, request: Request, ground: SweepParameters, own: Setting, work: Workers, run: RunContext
 ) -> TimerAdvice:
     protocol, allowed = request.protocol, ALLOWED_INTERRUPTIONS_PER_DAY
     assert protocol.leader is not None
-    run.report(f"{advice.cluster}: trying the timers with pauses")
+    run.report(f"{advice.cluster}: trying the timers")
     current = measure_again(work, ground, own)
     if not current.is_unstable and not current.limited and bound_interruption_rate(current) <= allowed:
         return replace(advice, current=current, recommended=current)

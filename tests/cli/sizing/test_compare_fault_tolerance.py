@@ -226,3 +226,13 @@ def test_timers_are_not_blamed_for_a_cluster_that_tolerates_no_crash():
     options = "--nodes", "2", "--pauses", "1ms", "--trials", "1", "--no-prove", "--bounds", "term <= 1", "--json"
     advice = json.loads(run_cli("compare", "raft", *options).stdout)["timer_advice"]
     assert advice["problem"] and not advice.get("current")
+
+
+@pytest.mark.parametrize(("round_trip", "is_slow"), [("2 ms", False), ("250 ms", True)])
+def test_timers_are_checked_against_the_round_trip_without_pauses(round_trip, is_slow, monkeypatch):
+    monkeypatch.setattr(timer_search, "explore", lambda *_: ())
+    monkeypatch.setattr(timer_search, "choose_and_validate", lambda *_: SimpleNamespace(again=None))
+    result = api.compare(api.load("production"), zones=[(1, 1, 1)], zone_round_trips=[round_trip], trials=2, samples=10)
+    SCHEMA.validate(document := result.to_json())
+    assert ("timer_advice" in document) is ("do not suit" in result.to_text()) is is_slow
+    assert not is_slow or document["timer_advice"]["current"]["lease_lapses_per_day"] > 86_400
