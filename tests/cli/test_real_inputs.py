@@ -272,9 +272,7 @@ def test_diff_tries_the_thresholds_of_both_specs(run, tmp_path):
 
 
 def test_compare_names_inferred_bound_and_idle_input(run):
-    body = (
-        "input loaded(position: nat) if position > 0: lsn := 1\naction win: alarm := true\nleader if alarm with token 1"
-    )
+    body = "input loaded(position: nat) if position > 0: lsn := 1\nleader if alarm with token 1"
     result = run("compare", body, "", "--nodes", "2", "--no-prove", "--trials", "1", "--samples", "1", "--jobs", "1")
     text = " ".join(result.stdout.split())
     assert "loaded.position <= 1" in text

@@ -123,13 +123,14 @@ def test_verdict_names_the_bound_that_an_untried_number_needs(run, tmp_path, bou
 @pytest.mark.parametrize("faults", ["restart", "crash"], ids=["compiled", "reference"])
 def test_compare_finds_dead_end_despite_unrelated_input(tmp_path, faults):
     (tmp_path / "p.elect").write_text(f"""protocol p
-process node:
+process node ordered:
     durable gave_up: bool = false
     leads: bool = false
     output late: bool = false
 faults: {faults}
 action give_up if not leads: gave_up := true
-action stand if not gave_up: leads := true
+define is_first(): forall n in node: self <= n
+action stand if not gave_up and is_first(): leads := true
 input put(x: nat): late := x - 1 > 0
 leader if leads with token 1
 check c: 2 nodes, put.x <= 2

@@ -14,6 +14,7 @@ from oneleader.modelcheck.traces.shrink import Shrinker
 from oneleader.report import checker, evidence
 from oneleader.report.html import render_page
 from oneleader.report.model import Fact
+from oneleader.report.time_limit import TimeLimit
 from oneleader.report.verify import ASSET, TOTAL_SECONDS, parse_report
 from oneleader.spec.source import Source
 from tests.modelcheck.proof.trusted.certificate.write_support import changed
@@ -189,15 +190,15 @@ def test_released_violation_is_verified_although_another_plan_finds_another_one_
     def find_another_property(evidence):
         return (replace_fields(item, property="token_never_goes_backwards") for item in list_violations(evidence))
 
-    def run(runner, plan):
+    def apply(limit, plan):
         monkeypatch.setattr(
             evidence, "_list_check_violations", list_violations if plan is MODEL_BY_MODEL else find_another_property
         )
         plans.append(plan)
-        return run_plan(runner, plan)
+        return apply_limit(limit, plan)
 
-    plans, list_violations, run_plan = [], evidence._list_check_violations, checker.Runner.run
-    monkeypatch.setattr(checker.Runner, "run", run)
+    plans, list_violations, apply_limit = [], evidence._list_check_violations, TimeLimit.apply
+    monkeypatch.setattr(TimeLimit, "apply", apply)
     status, output = check_report(read_report("vote_forgotten", V0_6_0), tmp_path)
     assert (status, len(plans)) == (0, 2), output
 

@@ -95,7 +95,7 @@ def test_check_rejects_what_the_node_rejects(fault: str, state: Path, caplog: py
     assert len("".join(advice)) <= 500
     assert "docs/" not in started
     if fault == "size":
-        assert "`tokens-above`" in started
+        assert "Change the number of nodes" in started
     elif fault in DAMAGED:
         assert "`members replace" in started
         assert "It rejoins" in started
