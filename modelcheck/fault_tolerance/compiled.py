@@ -207,8 +207,10 @@ class NativeEngine:
 
         Raises SearchStoppedError or StateLimitError.
         """
-        if withheld and not ((flags := self._compute_side_flags(space, sizes, side, NO_AIDS)) & ELECTS).any():
-            return flags  # This side never elects, even with inputs.
+        if withheld:
+            flags = self._compute_side_flags(space, sizes, side, NO_AIDS)
+            if not (flags & ELECTS).any() and not flags[0] & IN_OFFICE:
+                return flags  # This side never has a leader that counts, even with inputs.
         key = sizes, side, withheld
         if key not in self._sides:
             spent = self._spent.get(sizes, 0.0)
@@ -234,8 +236,8 @@ class NativeEngine:
         for sides in permute_sides(space.model.protocol, space.model.names, scenario.sides):
             bits = [self._compute_side_flags(space, sizes, side, withheld) for side in sides]
             electing = [(flags & ELECTS) > 0 for flags in bits]
-            # A current leader counts only on a side that can elect from the initial state, which is state 0.
-            office = [((flags & IN_OFFICE) > 0) & bool(flags[0] & ELECTS) for flags in bits]
+            # A current leader counts only on a side that leads or can elect in the initial state, which is state 0.
+            office = [((flags & IN_OFFICE) > 0) & bool(flags[0] & (ELECTS | IN_OFFICE)) for flags in bits]
             winning &= {i for i in winning if bool((electing[i] | office[i]).all())}
             can_elect = np.logical_or.reduce(electing)
             in_office = ~can_elect & np.logical_or.reduce(office)

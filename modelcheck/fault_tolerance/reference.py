@@ -184,8 +184,8 @@ class ReferenceEngine:
             return _ScenarioResult(
                 Answer.DOES_NOT, (), 0, "no leader can be elected from the initial state, regardless of the bounds"
             )
-        can_elect_initially = [
-            search.find_election(view) is ElectionOutcome.YES
+        can_lead_initially = [
+            search.has_leader(view) or search.find_election(view) is ElectionOutcome.YES
             for search, view in zip(searches, initial_views, strict=True)
         ]
         states = self._explore(model, expired)
@@ -198,7 +198,7 @@ class ReferenceEngine:
             outcomes = [search.find_election(view) for search, view in zip(searches, views, strict=True)]
             in_office = [
                 is_able and outcome is not ElectionOutcome.YES and search.is_in_office(view)
-                for is_able, outcome, search, view in zip(can_elect_initially, outcomes, searches, views, strict=True)
+                for is_able, outcome, search, view in zip(can_lead_initially, outcomes, searches, views, strict=True)
             ]
             winning &= {i for i in range(len(searches)) if outcomes[i] is ElectionOutcome.YES or in_office[i]}
             if ElectionOutcome.YES in outcomes:
@@ -448,12 +448,12 @@ class NoElectionCheck:
         return self._answers[view, side]
 
     def _has_no_leader(self, state: State, side: frozenset[Name]) -> bool:
-        """Return whether a side elects no leader and keeps none. That counts if it can elect from the initial state."""
+        """Return whether a side elects no leader and keeps none. That counts if it can lead from the initial state."""
         first, view = (impose_scenario(self._model, start, side) for start in (get_initial_state(self._model), state))
-        has_leader = ElectionSearch(self._model, side).has_leader(view)
-        if not has_leader and self._never_elects(view.allow_resumption(), side):
+        has_leader = ElectionSearch(self._model, side).has_leader
+        if not has_leader(view) and self._never_elects(view.allow_resumption(), side):
             return True
-        return self._never_elects(first, side) and self._never_elects(view, side)
+        return not has_leader(first) and self._never_elects(first, side) and self._never_elects(view, side)
 
 
 def _check_budget(expired: Callable[[], bool]) -> None:

@@ -125,18 +125,21 @@ class _Replay:
             yield [frozenset(rotate(name, offset) for name in side) for side in sides]
 
     def _judge(self, number: int, sides: Sequence[Side], withheld: frozenset[str], *, may_keep: bool) -> Outcome:
-        """Return the best outcome of any side. A leader counts only on a side that can elect from the initial state."""
+        """Return the best outcome of any side. A leader counts only on a side that can lead from the start."""
         self._run.check()
         cases = [(number, side) for side in sides]
         if may_keep:
-            cases[:0] = [(0, side) for side in sides if self._fail(number, side, withheld).has_leader]
+            leading = [side for side in sides if self._fail(number, side, withheld).has_leader]
+            if any(self._fail(0, side, withheld).has_leader for side in leading):
+                return Outcome.ELECTED
+            cases[:0] = [(0, side) for side in leading]
         if any(self._elects_quickly(*case, withheld) for case in cases) or any(
             self._search(*case, withheld) is Outcome.ELECTED for case in cases
         ):
             return Outcome.ELECTED
         outcomes = {self._search(*case, withheld) for case in cases}
         for side in sides if may_keep and number else ():
-            if self._judge(0, [side], withheld, may_keep=False) is Outcome.ELECTED:
+            if self._judge(0, [side], withheld, may_keep=True) is Outcome.ELECTED:
                 outcomes.add(self._search(number, side, withheld, may_resume=True))
         return next((outcome for outcome in BEST_FIRST if outcome in outcomes), Outcome.IMPOSSIBLE)
 

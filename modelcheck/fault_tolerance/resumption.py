@@ -57,8 +57,8 @@ def compute_flags(space: Elections, side: frozenset[Name], withheld: Aids, extra
 def _read_flags(future: Graph, seeds: NDArray[np.uint32]) -> NDArray[np.uint8]:
     bits, in_office = read_recovery_flags(future)[seeds], evaluate_goal(future, LEADS)
     elects = (bits & 1) > 0
-    # A leader in office counts only on a side that can elect from the initial state.
-    if elects[0] and not (elects | in_office[seeds]).all():
+    # A leader in office counts only on a side that leads in the initial state, or can elect from it.
+    if (settled := elects | in_office[seeds])[0] and not settled.all():
         in_office = _find_ancestors(future, in_office)
     flags = np.zeros(len(seeds), np.uint8)
     flags[elects] |= ELECTS

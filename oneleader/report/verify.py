@@ -27,6 +27,7 @@ from oneleader.modelcheck.search.verdict import Answer
 from oneleader.report.changes import build_changes_section, find_built_in_baseline, is_authentic
 from oneleader.report.earlier import formulas, runs
 from oneleader.report.earlier.conversion import convert_content, convert_words
+from oneleader.report.earlier.first_leader import overlook_first_leader
 from oneleader.report.earlier.formats import FIRST_FORMAT_WITH_EDIT, FIRST_FORMAT_WITH_WORDING
 from oneleader.report.earlier.lost_messages import count_crashes_without_loss, mentions_old_messages
 from oneleader.report.earlier.weaker_results import choose_weaker, restrict_tolerance
@@ -223,7 +224,10 @@ def compare_reports(received: ReceivedReport, made: Report, evidence: Evidence) 
     if not is_own:
         made = convert_content(made, evidence, stored.format, received.wording)
     if stored.tolerance is not None and made.tolerance is not None:
-        computed = restrict_to_wording(made.tolerance, received.wording) if _is_released(received) else made.tolerance
+        computed = made.tolerance
+        if _is_released(received):
+            computed = restrict_to_wording(computed, received.wording)
+            computed = overlook_first_leader(stored.tolerance, computed, evidence.protocol)
         made = msgspec.structs.replace(
             made, tolerance=restrict_tolerance(stored.tolerance, computed, evidence.protocol)
         )

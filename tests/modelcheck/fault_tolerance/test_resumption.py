@@ -73,3 +73,34 @@ def test_repeated_visits_to_a_small_graph_do_not_exhaust_its_limit():
     protocol = api.parse(text.replace("    epoch: nat", "    dial: int 0..99 = 0\n    epoch: nat"))
     with NativeEngine(protocol, protocol.checks[0].rows[0], graph_states=2_000) as native:
         assert native(protocol, (1,), next(iter_crash_scenarios(protocol, (1,)))).answer is Answer.KEEPS
+
+
+STANDBY = """protocol standby
+process node ordered:
+    active: bool = false
+    epoch: nat = 0
+on start:
+    if forall n in node: self <= n:
+        active := true
+        epoch := 1
+{more}
+leader if active with token epoch
+check quick: 2 nodes, epoch <= 2
+"""
+
+
+@pytest.mark.parametrize(
+    ("more", "answer"),
+    [("", Answer.KEEPS), ("action quit if active: active := false", Answer.DOES_NOT)],
+    ids=["stays", "quits"],
+)
+def test_engines_accept_a_leader_from_the_start(more, answer):
+    protocol = api.parse(STANDBY.format(more=more))
+    row, scenarios = protocol.checks[0].rows[0], list(iter_crash_scenarios(protocol, (2,)))[:3]
+    reference = ReferenceEngine(protocol, row)
+    with (
+        NativeEngine(protocol, row) as native,
+        SampledTolerance(reference, always(Answer.UNKNOWN), DEFAULT_RUN) as sampled,
+    ):
+        for engine in reference, native, sampled, ReplayedTolerance(native, row, (), DEFAULT_RUN):
+            assert [engine(protocol, (2,), own).answer for own in scenarios] == [answer, Answer.DOES_NOT, answer]
