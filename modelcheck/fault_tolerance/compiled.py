@@ -19,6 +19,7 @@ from numpy.typing import NDArray
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.checkpoint.serialization import digest
+from oneleader.modelcheck.fault_tolerance.excuses import Excuse, is_excused
 from oneleader.modelcheck.fault_tolerance.reference import NoElectionCheck, ReferenceEngine
 from oneleader.modelcheck.fault_tolerance.resumption import compute_flags
 from oneleader.modelcheck.fault_tolerance.scenarios import (
@@ -39,7 +40,7 @@ from oneleader.modelcheck.liveness.searches.pipeline import make_time_check
 from oneleader.modelcheck.native.compilation.build import CompilationError
 from oneleader.modelcheck.native.errors import NativeError
 from oneleader.modelcheck.semantics.initial_states import Beginning
-from oneleader.modelcheck.semantics.model import Name
+from oneleader.modelcheck.semantics.model import Name, State
 from oneleader.spec.environment import (
     may_be_down,
 )
@@ -86,6 +87,7 @@ class NativeEngine:
     given: Beginning = ()
     graph_states: int = 0
     run: RunContext = DEFAULT_RUN
+    excuses: tuple[Excuse, ...] = ()
     plain: ReferenceEngine = field(init=False)
     _has_failed_to_compile: bool = False
     _stack: ExitStack = field(default_factory=ExitStack)
@@ -93,10 +95,19 @@ class NativeEngine:
     _stopped: dict[tuple[tuple[int, ...], bool], Status | None] = field(default_factory=dict)
     _spent: dict[tuple[int, ...], float] = field(default_factory=dict)
     _sides: dict[tuple[tuple[int, ...], Side, Aids], Bits] = field(default_factory=dict)
+    _examples: dict[tuple[int, ...], tuple[dict[int, int], dict[object, int], list[State]]] = field(
+        default_factory=dict
+    )
 
     def __post_init__(self) -> None:
         self.plain = ReferenceEngine(
-            self.protocol, self.row, self.further, self.states // NATIVE_SPEEDUP, self.seconds, given=self.given
+            self.protocol,
+            self.row,
+            self.further,
+            self.states // NATIVE_SPEEDUP,
+            self.seconds,
+            given=self.given,
+            excuses=self.excuses,
         )
 
     def __enter__(self) -> NativeEngine:
@@ -155,7 +166,7 @@ class NativeEngine:
 
     def identify(self, sizes: tuple[int, ...]) -> str:
         """Return a digest of everything that determines the result of the first scenario of a size."""
-        limits = self.further, self.states, self.graph_states, self.seconds, self.memory_bytes
+        limits = self.further, self.states, self.graph_states, self.seconds, self.memory_bytes, *self.excuses
         given = self.plain.build_model(sizes).given
         return digest((self.protocol, self.row, sizes, given, limits, self.is_too_large(sizes)), ignores_layout=True)
 
@@ -220,10 +231,29 @@ class NativeEngine:
                 raise StateLimitError
             space.limits = replace(space.limits, seconds=self.seconds - spent if self.seconds else 0.0)
             try:
-                self._sides[key] = compute_flags(space, side, withheld)
+                self._sides[key] = self._excuse(space, side, compute_flags(space, side, withheld))
             except MemoryError:
                 raise SearchStoppedError(Status.MEMORY) from None
         return self._sides[key]
+
+    def _excuse(self, space: Elections, side: Side, flags: Bits) -> Bits:
+        """Return the flags with ELECTS for each excused state. States with the same values share one evaluation."""
+        if not self.excuses or not flags[0] & (ELECTS | IN_OFFICE):
+            return flags
+        model, check_time = space.model, make_time_check(space.limits)
+        places = [(model.kind_index[own[0]], model.variable_index[own]) for e in self.excuses for own in e.variables]
+        groups, by_values, examples = self._examples.setdefault(model.sizes, ({}, {}, []))
+        numbers = np.flatnonzero((flags & ELECTS) == 0)
+        for number in numbers.tolist():
+            if number not in groups:
+                check_time()
+                state = space.compiled.explorer.decode(space.reached.words(number))
+                values = tuple(process.values[index] for kind, index in places for process in state.processes[kind])
+                groups[number] = by_values.setdefault(values, len(examples))
+                examples += [state] if groups[number] == len(examples) else []
+        excused = np.array([is_excused(self.excuses, model, state, side) for state in examples], np.bool_)
+        flags[numbers[excused[[groups[number] for number in numbers.tolist()]]]] |= ELECTS
+        return flags
 
     def _check_scenario(
         self, space: Elections, sizes: tuple[int, ...], scenario: Scenario, withheld: Aids

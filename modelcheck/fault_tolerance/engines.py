@@ -12,6 +12,7 @@ from dataclasses import field
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
+from oneleader.modelcheck.fault_tolerance.excuses import Excuse
 from oneleader.modelcheck.fault_tolerance.proved import ProvedTolerance
 from oneleader.modelcheck.fault_tolerance.replay import ReplayedTolerance
 from oneleader.modelcheck.fault_tolerance.sampled import SampledTolerance
@@ -39,6 +40,7 @@ class EngineSettings:
     states: int = field(default_factory=lambda: DEFAULT_STATES)
     memory_bytes: int = DEFAULT_MEMORY_BYTES
     seconds: float = 0.0
+    excuses: tuple[Excuse, ...] = ()
 
 
 @immutable
@@ -81,10 +83,12 @@ def open_engines(
         memory_bytes=settings.memory_bytes,
         given=settings.given,
         run=run,
+        excuses=settings.excuses,
     )
     if is_too_large:
         search.rule_out(sizes)
     with search, SampledTolerance(search.plain, search, run) as sampled:
         stored = StoredTolerance(search, sampled, run)
-        survives = ReplayedTolerance(ProvedTolerance(proofs, search.plain, stored), settings.row, settings.given, run)
+        proved = ProvedTolerance(proofs, search.plain, stored)
+        survives = ReplayedTolerance(proved, settings.row, settings.given, run, settings.excuses)
         yield Engines(survives, (search.identify(sizes), tuple(proofs)), sizes, search, stored)

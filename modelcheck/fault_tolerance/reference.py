@@ -17,6 +17,7 @@ from typing import NamedTuple
 
 from oneleader.modelcheck.analysis.every_argument import EveryArgumentSearch, Future, list_argument_bounds
 from oneleader.modelcheck.analysis.number_bounds import derive_caps
+from oneleader.modelcheck.fault_tolerance.excuses import Excuse, is_excused
 from oneleader.modelcheck.fault_tolerance.isolation import never_elects
 from oneleader.modelcheck.fault_tolerance.models import build_scenario_model
 from oneleader.modelcheck.fault_tolerance.scenarios import (
@@ -102,6 +103,7 @@ class ReferenceEngine:
     seconds: float = 0.0
     clock: Callable[[], float] = time.monotonic
     given: Beginning = ()
+    excuses: tuple[Excuse, ...] = ()
     _models: dict[tuple[int, ...], Model] = field(default_factory=dict)
     _further_models: dict[tuple[int, ...], Model] = field(default_factory=dict)
     _reachable: dict[tuple[int, ...], list[State]] = field(default_factory=dict)
@@ -195,7 +197,12 @@ class ReferenceEngine:
         stuck: list[State] = []
         for number, state in enumerate(states, 1):
             views = [impose_scenario(model, state, search.side) for search in searches]
-            outcomes = [search.find_election(view) for search, view in zip(searches, views, strict=True)]
+            outcomes = [
+                ElectionOutcome.YES
+                if is_able and is_excused(self.excuses, model, state, search.side)
+                else search.find_election(view)
+                for is_able, search, view in zip(can_lead_initially, searches, views, strict=True)
+            ]
             in_office = [
                 is_able and outcome is not ElectionOutcome.YES and search.is_in_office(view)
                 for is_able, outcome, search, view in zip(can_lead_initially, outcomes, searches, views, strict=True)

@@ -15,6 +15,7 @@ from itertools import count
 from oneleader.modelcheck.analysis.every_argument import list_argument_bounds
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.fault_tolerance.elections import Outcome, Survivors, iter_reachable_states
+from oneleader.modelcheck.fault_tolerance.excuses import Excuse, is_excused
 from oneleader.modelcheck.fault_tolerance.isolation import never_elects
 from oneleader.modelcheck.fault_tolerance.listing import are_interchangeable, report_bug
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, Scenario, ScenarioResult, Survives, describe_scenario
@@ -47,7 +48,10 @@ class ReplayedTolerance:
     finds no election.
     """
 
-    def __init__(self, engine: Survives, row: Row, given: Beginning, run: RunContext) -> None:
+    def __init__(
+        self, engine: Survives, row: Row, given: Beginning, run: RunContext, excuses: Sequence[Excuse] = ()
+    ) -> None:
+        self._excuses = excuses
         self._engine, self._row, self._given, self._run = engine, row, given, run
         self._replays: dict[tuple[int, ...], _Replay] = {}
 
@@ -59,7 +63,9 @@ class ReplayedTolerance:
             model = build_model(protocol, self._row, sizes, Options())
             given = tuple((key, values[: model.size(key[0])]) for key, values in self._given)
             model = replace(model, given=given or model.given)
-            self._replays = {sizes: _Replay(model, self._run, has_joiners=self._row.founders is not None)}
+            self._replays = {
+                sizes: _Replay(model, self._run, self._excuses, has_joiners=self._row.founders is not None)
+            }
         for outcome, is_initial in self._replays[sizes].iter_failures(scenario, result):
             where = "the initial state" if is_initial else "a reachable state"
             if outcome is Outcome.IMPOSSIBLE and (is_initial or not result.is_tested):
@@ -76,10 +82,10 @@ class ReplayedTolerance:
 class _Replay:
     """The replays of one size, whose scenarios share the random states and the results for each side."""
 
-    def __init__(self, model: Model, run: RunContext, *, has_joiners: bool) -> None:
+    def __init__(self, model: Model, run: RunContext, excuses: Sequence[Excuse], *, has_joiners: bool) -> None:
         self._model = replace(model, caps=raise_caps(model, HEADROOM), channel=model.channel + HEADROOM)
         self._fault_free = replace(self._model, faults=())
-        self._run, self._has_joiners = run, has_joiners
+        self._run, self._excuses, self._has_joiners = run, excuses, has_joiners
         events = (handler.event for handler in model.protocol.handlers)
         self._inputs = frozenset(event.name for event in events if isinstance(event, OnInput))
         self._states = [get_initial_state(model)]
@@ -127,6 +133,9 @@ class _Replay:
     def _judge(self, number: int, sides: Sequence[Side], withheld: frozenset[str], *, may_keep: bool) -> Outcome:
         """Return the best outcome of any side. A leader counts only on a side that can lead from the start."""
         self._run.check()
+        excused = [side for side in sides if is_excused(self._excuses, self._model, self._states[number], side)]
+        if number and excused and self._judge(0, excused, withheld, may_keep=True) is Outcome.ELECTED:
+            return Outcome.ELECTED
         cases = [(number, side) for side in sides]
         if may_keep:
             leading = [side for side in sides if self._fail(number, side, withheld).has_leader]

@@ -61,6 +61,11 @@ def list_warnings(comparison: Comparison) -> list[str]:
         unmeasured.setdefault(size.problem, []).append(format_size(comparison.protocol, size))
     return [
         *(line for size in comparison.all_sizes for line in _list_size_warnings(comparison.protocol, size)),
+        *(
+            f"The figures assume that some node may lead. They leave out the states in which `{claim}` asks for no "
+            "leader"
+            for claim in dict.fromkeys(excuse.claim for excuse in comparison.assumptions.excuses)
+        ),
         *filter(None, map(describe_failed_trials, list_columns(comparison))),
         *(
             f"The spec says `without input {name}`, so do not rely on the figures that need this input"

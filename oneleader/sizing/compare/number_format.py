@@ -94,7 +94,8 @@ def format_downtime(availability: Availability) -> str:
     def format_part(part: float) -> str:
         seconds = max(part, 0.0) * SECONDS_PER_YEAR
         unit, length = next((pair for pair in DOWNTIME_UNITS if seconds >= 2 * pair[1]), ("s", 1))
-        return f"{float(f'{seconds / length:.2g}'):g} {unit}" if seconds >= 1 else "< 1 s"
+        rounded = min(float(f"{seconds / length:.2g}"), SECONDS_PER_YEAR // length)
+        return f"{rounded:g} {unit}" if seconds >= 1 else "< 1 s"
 
     return " .. ".join(dict.fromkeys(map(format_part, (1 - availability.most, 1 - availability.least))))
 

@@ -44,7 +44,7 @@ class Request:
 
     def build_settings(self) -> EngineSettings:
         """Return the limits of the searches. A limit of the user's replaces the one on states."""
-        default = EngineSettings(self.protocol, self.row, self.assumptions.given)
+        default = EngineSettings(self.protocol, self.row, self.assumptions.given, excuses=self.assumptions.excuses)
         if self.seconds is None and self.memory_bytes is None:
             return replace(default, memory_bytes=min(get_default_memory_limit(), default.memory_bytes))
         memory = self.memory_bytes or get_default_memory_limit()

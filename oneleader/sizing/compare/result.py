@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
+from oneleader.modelcheck.fault_tolerance.excuses import Excuse
 from oneleader.modelcheck.liveness.models.needs import Need, merge_needs
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.search.verdict import Answer, collect_needs
@@ -57,6 +58,8 @@ class Assumptions:
     plan: Plan
     samples: int
     given: Beginning = ()
+    excuses: tuple[Excuse, ...] = ()
+    """The states that the fault tolerance leaves out."""
 
 
 @immutable
