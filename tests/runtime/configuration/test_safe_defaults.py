@@ -13,6 +13,8 @@ from oneleader.runtime.config import ConfigError, load_settings, settings_of
 from oneleader.runtime.process import Given, Rejoining
 from tests.runtime.cluster.runbook_support import generate_files, load_spec
 
+pytestmark = pytest.mark.slow
+
 CONFIG = {"cluster": "c", "node": "node1", "state": "state", "members": ["node1=a:1", "node2=b:1", "node3=c:1"]}
 FLAGS = dict.fromkeys(("node1", "node2", "node3"), True)
 WITH_DATA = replace(PROCESS, durable=(*PROCESS.durable, "position"))
@@ -80,7 +82,6 @@ def test_timed_spec_needs_no_lease_unless_it_may_overlap():
         load_settings(CONFIG, {"node": replace(timed, may_overlap=True)})
 
 
-@pytest.mark.slow
 def test_timed_spec_keeps_the_durations_that_were_checked():
     with load_modules(*generate_files("bully_timed", None)) as modules:
         (process,) = (module.PROCESS for module in modules.values())
