@@ -45,7 +45,7 @@ def parse_timers(
 
 
 def _require_checked_durations(kinds: Mapping[str, Process[Any, Any]], timers: Timers) -> None:
-    """Raise `ConfigError` if a timer on which a timed spec's properties depend can have a duration that it lacks."""
+    """Raise `ConfigError` if `[timers]` moves a timer of a timed spec out of the range that was checked."""
     is_lease = LEASE in timers.get(SERVICE.kind, {})
     for process in kinds.values():
         ruled = (LEASE, process.until, *process.counts_from) if is_lease else ()  # `check_leases` has tested these.
