@@ -202,6 +202,11 @@ class Model(Instance):
         return bool(self.spared) and self.spared[0] in ends and ends <= set(self.spared)
 
     @property
+    def has_intact_links(self) -> bool:
+        """Whether only the messages to a crashed process can be lost, as in `stays ... with a quorum without cut`."""
+        return bool(self.spared) and all(ir.FaultKind.CUT in claim.without for claim in self.protocol.properties)
+
+    @property
     def faulty_caps(self) -> Caps:
         return self.caps if self.lower is None else self.lower
 

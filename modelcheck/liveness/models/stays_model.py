@@ -17,7 +17,7 @@ from oneleader.spec.environment import (
     StateLoss,
     list_faults_losing,
 )
-from oneleader.spec.protocol import ElapsedTicks, Network, OnMessage, Property, Protocol, Send, Timing
+from oneleader.spec.protocol import ElapsedTicks, Fault, FaultKind, Network, OnMessage, Property, Protocol, Send, Timing
 from oneleader.spec.traversal import walk_with_callees
 
 IN_ORDER = Network(loss=True, duplication=False, reordering=False)
@@ -87,7 +87,7 @@ def build_stays_model(model: Model, claim: Property, spared: tuple[Name, ...], *
     assert claim.within is not None
     # A free timer could fire in any state, and so hide the steady states in which it is always reset in time.
     timing = replace(written.timing or Timing(claim.within), tick=claim.within, delay=claim.within, free=())
-    faults = tuple(fault for fault in model.faults if fault.kind in STAYS_FAULTS)
+    faults = tuple(_iter_faults(model, claim))
     protocol = replace(
         written,
         timing=timing,
@@ -105,6 +105,14 @@ def build_stays_model(model: Model, claim: Property, spared: tuple[Name, ...], *
         given=model.given,
         spared=spared,
     )
+
+
+def _iter_faults(model: Model, claim: Property) -> Iterator[Fault]:
+    """Yield the faults of a `stays`. Unless lost messages stand for the downtime of a restart, it becomes a crash."""
+    has_downtime = FaultKind.CUT in claim.without and FaultKind.CRASH not in claim.without
+    for fault in (fault for fault in model.faults if fault.kind in STAYS_FAULTS):
+        is_slow = has_downtime and fault.kind is FaultKind.RESTART and model.fault(FaultKind.CRASH) is None
+        yield replace(fault, kind=FaultKind.CRASH) if is_slow else fault
 
 
 def leave_room(prepared: Model, raised_by: int, extra_capacity: int = 0) -> Model:

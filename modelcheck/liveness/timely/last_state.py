@@ -41,7 +41,7 @@ def confirm_stall(trace: Trace, claim: Property, faults: LastingFaults) -> Viola
 
 def _confirm(trials: Trials, trace: Trace, faults: LastingFaults, *, counts_runs: bool = False) -> Violation:
     start = read_state(trials.cluster, resume_survivors(trace.model, trace.states[-1], faults.down))
-    is_allowed = set(faults.down) in map(set, trials.groups) and (trials.is_stays or not faults.cut)
+    is_allowed = set(faults.down) in map(set, trials.groups) and (trials.covers_cuts or not faults.cut)
     if not is_allowed or not trials.is_covered(start, faults):
         raise InvalidCounterexampleError(f"`{trials.claim.name}` says nothing about these survivors in the last state")
     is_plain = not trials.is_stays and trials.claim.within is None

@@ -139,7 +139,7 @@ class _Test:
             faults = next((item for item in choices if trials.is_covered(start, item)), LastingFaults(tuple(groups[0])))
             self.cost += trials.cluster.cost - cost
             return faults
-        protected = [links for _, links in trials.list_protected_links(start.locals)]
+        protected = [links for _, links in trials.list_protected_links(start.locals) if trials.covers_cuts]
         if not protected or rng.random() < 0.2:
             # Most states have no leader to depose, so they would use up the budget.
             return LastingFaults() if trials.claim.quorum_of is None or rng.random() < 0.3 else None

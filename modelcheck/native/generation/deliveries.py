@@ -113,6 +113,8 @@ def from_links(context: EmitContext, index: int, kind: ProcessKind) -> Iterator[
         is_duplicate = f"i > 0 && cell_{link}({row}, me, i - 1) == code" if context.model.network.reordering else "0"
         first = "1" if context.model.network.reordering else "i == 0"
         may_fail = f"model_phase == FAULTY{_emit_not_spared(context, sending_kind.name, kind.name)}"
+        if context.model.has_intact_links:  # Such a model has no pauses, so a receiver is able unless it is down.
+            may_fail += f" && !({is_able(context, kind, context.row(index, 'me', 'from'))})"
         lost = "\n".join(_emit_loss(context, may_fail) for step in steps if not step.arrives)
         arriving = "\n".join(_emit_delivery(context, sender, index, step, may_fail) for step in steps if step.arrives)
         is_connected = emit_connectivity_test(context, sender, index)

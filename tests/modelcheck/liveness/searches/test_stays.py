@@ -332,3 +332,44 @@ def test_stable_steady_state_does_not_hide_one_that_flaps(native: bool) -> None:
     of = model(TWO_WAYS, "1 node")
     found = check_stays(of, claim_of(of, "kept"), Limits(), native=native)
     assert (found.holds, found.reason) == (None, Reason.FLAPS_WITHOUT_FAULTS)
+
+
+def without_cut(text: str, excluded: str = "cut") -> str:
+    return text.replace("within 10 ms:", f"within 10 ms without {excluded}:") + ALONE + "faults: restart\n"
+
+
+# A follower that has missed four beats in a row gets no more.
+GIVES_UP = (
+    beats("true")
+    .replace("    timer beat", "    missed: int 0..4 = 0\n    timer beat")
+    .replace(
+        "on timeout beat:\n    broadcast alive()",
+        "on timeout beat if missed < 4:\n    missed := missed + 1\n    broadcast alive()",
+    )
+    .replace("    leads := false\n", "    leads := false\n    missed := 0\n    send ack() to other\n")
+    + "message ack()\non ack() from other: missed := 0\n"
+)
+
+
+@engines
+@pytest.mark.parametrize(
+    ("text", "holds"),
+    [
+        (without_cut(beats("true")), True),
+        (without_cut(GIVES_UP), False),
+        (without_cut(GIVES_UP, "cut, crash"), True),
+    ],
+    ids=["intact links", "long downtime", "instant restart"],
+)
+def test_without_cut_loses_only_the_messages_to_a_crashed_process(text: str, holds: bool, native: bool) -> None:
+    of = model(text, "2 nodes")
+    assert check_stays(of, claim_of(of, "a_heard_leader"), Limits(), native=native).holds is holds
+
+
+@needs_compiler
+def test_counterexample_with_a_long_restart_is_replayed() -> None:
+    text = without_cut(GIVES_UP)
+    of, (protocol, _) = model(text, "2 nodes"), check(Source("p.elect", text))
+    trace = check_stays(of, claim_of(of, "a_heard_leader"), Limits()).trace
+    assert trace is not None
+    assert replay(read_trace(write_trace(trace), protocol)).violation == trace.violation
