@@ -15,6 +15,9 @@ from oneleader.modelcheck.search.outage_figures import (
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.modelcheck.traces.step_text import describe_broken_links
 
+LONG_WAIT = 1.25
+"""By how much a failover must exceed its election for the lease to be named as the cause."""
+
 
 def format_time(milliseconds: int) -> str:
     """Format a measured time, with no more digits than a sample supports."""
@@ -39,15 +42,19 @@ def describe_outages(results: Sequence[TimelyResult]) -> Iterator[str]:
     for number, figures in enumerate((*select_figures(results), *list_slower_goals(results))):
         is_failover = figures.failovers and not number and figures.slowest.model.protocol.leader is not None
         subject = "typically" if is_failover else f"{figures.claim.name} typically takes"
-        yield f"{subject} {_describe_times(figures)}"
-        if not number and figures.lease:
-            yield f"after a crash, a generated node also waits until the old lease of {format_time(figures.lease)} ends"
+        failover = figures.node_failover if is_failover else None
+        yield f"{subject} {_describe_times(figures, failover)}"
+        if failover is not None and failover > LONG_WAIT * figures.typical:
+            yield f"the election takes {format_time(figures.typical)}; a generated node then waits for the old lease"
 
 
-def _describe_times(figures: OutageFigures) -> str:
+def _describe_times(figures: OutageFigures, failover: int | None = None) -> str:
+    pace = figures.slowest.model.pace
+    tested = f"tested with round trips of {pace.describe_round_trip()}" if pace.delays else "tested"
+    longest = figures.times.longest if failover is None else max(figures.times.longest, *figures.node_failovers)
     timer = f", waiting for the timer `{figures.timer}`" if figures.timer else ""
-    evidence = "tested; runs that stay stuck are not counted" if figures.omits_stalls else "tested"
-    return f"{format_time(figures.typical)}; longest recovery {format_time(figures.times.longest)}{timer} ({evidence})"
+    evidence = f"{tested}; runs that stay stuck are not counted" if figures.omits_stalls else tested
+    return f"{format_time(failover or figures.typical)}; longest recovery {format_time(longest)}{timer} ({evidence})"
 
 
 def list_noteworthy(results: Sequence[TimelyResult]) -> dict[str, str]:

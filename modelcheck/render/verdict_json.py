@@ -142,7 +142,8 @@ def _convert_outages(figures: OutageFigures) -> OutagePart:
         longest_ms=figures.times.longest,
         runs=figures.runs,
         timer=figures.timer or UNSET,
-        lease_ms=figures.lease or UNSET,
+        node_failover_ms=figures.node_failover or UNSET,
+        round_trip_ms=figures.slowest.model.pace.round_trip or UNSET,
     )
 
 

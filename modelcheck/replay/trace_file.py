@@ -20,6 +20,7 @@ from oneleader.modelcheck.replay.trace_format import File, PacketPart, ProcessPa
 from oneleader.modelcheck.replay.trace_writer import (
     BOUNDED_RESPONSE_VERSION,
     FORMAT,
+    PACE_VERSION,
     STALL_VERSION,
     STAYS_VERSION,
     VERSION,
@@ -37,6 +38,7 @@ from oneleader.modelcheck.semantics.model import (
     Step,
     StepKind,
 )
+from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.traces.trace import LastingFaults
 from oneleader.spec import protocol as ir
 from oneleader.spec.analysis.founders import assign_founders, find_founder_variables
@@ -130,7 +132,7 @@ def decode_trace(text: str) -> File:
             raise TraceError("this trace was recorded by a node; use `oneleader validate-trace` for it") from None
         raise TraceError(f"not a valid trace file: {error}; save one with `oneleader check --trace FILE`") from None
     if file.stall is not None and file.calm_after is None and file.at_rest is None:
-        version = STALL_VERSION
+        version = STALL_VERSION if file.pace is None else PACE_VERSION
     elif file.calm_after is not None:
         version = BOUNDED_RESPONSE_VERSION
     elif file.at_rest is None:
@@ -306,7 +308,16 @@ def _build_model(file: File, protocol: Protocol) -> Model:
         timed = with_clocks(fair, faults, network)
     except UnsupportedTimingError as untimed:
         raise TraceError(f"`timed`: {untimed}") from None
-    return Model(timed, sizes, limits, network, faults, file.channel)
+    return Model(timed, sizes, limits, network, faults, file.channel, pace=_read_pace(file))
+
+
+def _read_pace(file: File) -> Pace:
+    if file.pace is None:
+        return Pace()
+    timers = tuple((name, low, high) for name, (low, high) in file.pace.timers_ms.items())
+    if file.stall is None or any(low > high for _, low, high in timers):
+        raise TraceError("`pace` needs `stall`, and the shortest duration of each timer before its longest")
+    return Pace(tuple(sorted(file.pace.delays_ms)), timers)
 
 
 def _build_stays_model(file: File, rest: RestPart, protocol: Protocol) -> Model:

@@ -96,6 +96,14 @@ class StallPart(_Strict):
     cut: list[tuple[str, str]]
 
 
+_Milliseconds = Annotated[int, msgspec.Meta(ge=0, le=10**15)]
+
+
+class PacePart(_Strict):
+    delays_ms: list[Annotated[float, msgspec.Meta(ge=0, le=1e15)]]
+    timers_ms: dict[str, tuple[_Milliseconds, _Milliseconds]]
+
+
 class File(_Strict):
     format: str
     version: int
@@ -115,3 +123,4 @@ class File(_Strict):
     at_rest: RestPart | None = None
     calm_after: Annotated[int, msgspec.Meta(ge=0)] | None = None
     stall: StallPart | None = None
+    pace: PacePart | None = None

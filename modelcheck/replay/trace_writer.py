@@ -20,6 +20,7 @@ from oneleader.modelcheck.semantics.model import (
     StepKind,
     Successor,
 )
+from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.modelcheck.traces.trace import LastingFaults, Trace, fit_input_bounds
 from oneleader.spec import protocol as ir
@@ -46,6 +47,8 @@ BOUNDED_RESPONSE_VERSION = 3
 """The format version of a counterexample to `recovers ... within`, which records when faults stop."""
 STALL_VERSION = 4
 """The format version of a run to a stall, which records the faults that last."""
+PACE_VERSION = 5
+"""The format version of a run to a stall that has the delays or the timers of a deployment."""
 
 
 class TraceError(Exception):
@@ -68,8 +71,9 @@ def trace_to_json(trace: Trace) -> dict[str, Any]:
     elif trace.witness:
         shows = {"result": "witnessed", "property": trace.witness, "text": "", "clauses": []}
     lasting = violation.lasting if violation is not None and violation.is_stall else None
+    has_pace = lasting is not None and bool(model.pace.delays or model.pace.timers)
     if lasting is not None:
-        version = STALL_VERSION
+        version = PACE_VERSION if has_pace else STALL_VERSION
     elif trace.calm is not None:
         version = BOUNDED_RESPONSE_VERSION
     elif trace.settled is None:
@@ -100,6 +104,7 @@ def trace_to_json(trace: Trace) -> dict[str, Any]:
         ),
         **({} if trace.calm is None else {"calm_after": trace.calm}),
         **({} if lasting is None else {"stall": _stall_to_json(lasting)}),
+        **({"pace": _pace_to_json(model.pace)} if has_pace else {}),
         "shows": shows,
         "start": _state_to_json(model, trace.start),
         "steps": [_step_to_json(model, successor) for successor in trace.steps],
@@ -108,6 +113,10 @@ def trace_to_json(trace: Trace) -> dict[str, Any]:
 
 def _stall_to_json(faults: LastingFaults) -> dict[str, Any]:
     return {"down": list(map(str, faults.down)), "cut": [list(map(str, link)) for link in faults.cut]}
+
+
+def _pace_to_json(pace: Pace) -> dict[str, Any]:
+    return {"delays_ms": list(pace.delays), "timers_ms": {name: [low, high] for name, low, high in pace.timers}}
 
 
 def _choose_bounds(trace: Trace) -> dict[tuple[str, str], int]:

@@ -128,7 +128,7 @@ def build_models(protocol: Protocol, check: Check, options: Options, *, merges_o
             assignments = enumerate_given_values(
                 model.protocol, model.sizes, model.caps, configuration.constants, thresholds
             )
-            models += [replace(model, given=given) for given in assignments]
+            models += [replace(model, given=given, pace=options.pace) for given in assignments]
     for model in models:
         if problems := tuple(
             bounded_response_model.find_unsupported_properties(protocol, model.network, _select_properties(model))

@@ -19,6 +19,7 @@ from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.spec.fairness import Fairness
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, Network, Property, Protocol, Timing
@@ -95,6 +96,7 @@ class Options:
     timing: Timing | None = None
     given: Beginning = ()
     """The values of the `given` constants that are not enumerated. They must fit every size of the check."""
+    pace: Pace = Pace()
     sampling: Sampling | None = None
     """The settings for random walks, if they replace the exhaustive search."""
     checkpoint_directory: Path | None = None

@@ -27,6 +27,7 @@ class OutageFigures:
         slowest: The result with the longest run.
         is_slow: Whether that run is several times as long as both `typical` and a failover.
         omits_stalls: Whether other runs did not reach the goal by themselves.
+        first: The first result with the `sizes`.
     """
 
     claim: Property
@@ -37,6 +38,7 @@ class OutageFigures:
     slowest: TimelyResult
     is_slow: bool = False
     omits_stalls: bool = False
+    first: TimelyResult | None = None
 
     @property
     def times(self) -> OutageTimes:
@@ -49,14 +51,13 @@ class OutageFigures:
         return self.times.timer if self.is_slow else ""
 
     @property
-    def lease(self) -> int:
-        """The lease of `confirmed by` if it outlasts the typical time, or 0. Only a generated node waits for it."""
-        model = self.slowest.model
-        leader = model.protocol.leader
-        if leader is None or leader.confirmed_by is None:
-            return 0
-        (lease,) = (timer.low for timer in model.kinds[leader.kind].timers if timer.name == leader.confirmed_by.timer)
-        return lease if lease > self.typical else 0
+    def node_failovers(self) -> tuple[int, ...]:
+        return self.first.node_failovers if self.first is not None and self.failovers else ()
+
+    @property
+    def node_failover(self) -> int | None:
+        """The median time until a generated node acts as the new leader, if that needs a lease."""
+        return median_low(times) if (times := self.node_failovers) else None
 
 
 def summarize_outages(results: Iterable[TimelyResult]) -> list[OutageFigures]:
@@ -77,7 +78,7 @@ def summarize_outages(results: Iterable[TimelyResult]) -> list[OutageFigures]:
         typical = median_low(failovers or lengths)
         runs = sum(len(times.failovers) + len(times.recoveries) for _, times in timed)
         slowest, _ = max(timed, key=lambda pair: pair[1].longest)
-        measured = OutageFigures(first.claim, first.model.sizes, typical, len(failovers), runs, slowest)
+        measured = OutageFigures(first.claim, first.model.sizes, typical, len(failovers), runs, slowest, first=first)
         figures.append(replace(measured, omits_stalls=any(times.omits_stalls for _, times in timed)))
     figures.sort(key=lambda item: not item.failovers)
     limits = (SLOW_FACTOR * max(item.typical, figures[0].typical) for item in figures)

@@ -6,6 +6,7 @@ from enum import Enum
 from functools import cached_property, lru_cache
 from typing import Any, NamedTuple
 
+from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.semantics.unknown_numbers import UnknownNumber
 from oneleader.spec import protocol as ir
 from oneleader.spec.analysis.own_quorum import list_progress_numbers
@@ -195,6 +196,9 @@ class Model(Instance):
 
     withheld: frozenset[str] = frozenset()
     """The inputs that are not called after faults stop, and any other aids that are withheld from then on."""
+
+    pace: Pace = Pace()
+    """The delays and the timers of the runs with realistic timing."""
 
     def is_spared(self, sender: Name, receiver: Name) -> bool:
         """Return whether a link is exempt from loss and duplication."""

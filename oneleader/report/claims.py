@@ -308,8 +308,8 @@ def _describe_outages(evidence: Evidence) -> Iterator[Statement]:
         for other in () if number else list_slower_goals(evidence.timely):
             slower = format_time(other.times.longest)
             longest = state("outage.slower_goal", longest=longest, name=other.claim.name, slower=slower)
-        if figures.lease and not number:
-            longest = state("outage.lease", longest=longest, lease=format_time(figures.lease))
+        if figures.node_failover and not number:
+            longest = state("outage.node", longest=longest)
         yield state(
             "claim.outages",
             name=figures.claim.name,

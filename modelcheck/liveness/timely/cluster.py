@@ -280,7 +280,8 @@ class Cluster:
         protocol = self.model.protocol
         for process, name in enumerate(self.names):
             for position, timer in enumerate(self.model.kinds[name.kind].timers):
-                duration = (timer.low, timer.high) if protocol.timing is None else protocol.timing.duration(timer)
+                paced = self.model.pace.get_duration(timer.name, (timer.low, timer.high))
+                duration = paced if protocol.timing is None else protocol.timing.duration(timer)
                 clock = None if protocol.clocks is None else protocol.clocks.timer(name.kind, timer.name)
                 variable = None if clock is None else self.model.variable_index[name.kind, clock.variable]
                 event = self.number_event(Step(StepKind.TIMEOUT, name, timer.name))

@@ -27,6 +27,7 @@ from oneleader.modelcheck.liveness.timely.survey import Sample, Survey, iter_sho
 from oneleader.modelcheck.liveness.timely.trials import Trials
 from oneleader.modelcheck.liveness.timely.walks import lose_messages, read_state, take_walk
 from oneleader.modelcheck.semantics.model import Model, Step, StepKind, Successor
+from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.semantics.reference import attempt_step
 from oneleader.modelcheck.traces.trace import LastingFaults, Trace, Violation
 from oneleader.spec.formatting.quote import quote
@@ -37,7 +38,6 @@ FAILOVER_SHARE = 0.15
 SAMPLING_RATE = 0.15
 MAX_OVERRUN = 3
 """The multiple of its deadline for which a late run in a timed spec is followed."""
-UNTIMED_ASSUMPTIONS = ("timers keep their durations, a message takes up to 1 ms, and an action happens at once",)
 
 
 def find_missed_deadline(
@@ -88,8 +88,13 @@ def find_missed_deadline(
     is_open = not count or survey.has_unconfirmed_miss or survey.undecided_count > survey.measured_count
     passed = replace(blank, reason=Reason.TEST_UNDECIDED if is_open else Reason.TESTED_IN_TIME)
     result = found[0] if found else replace(passed, latest=0 if times.times is None else times.times.longest)
-    timing = () if cluster.tick else UNTIMED_ASSUMPTIONS
+    timing = () if cluster.tick else (_describe_assumptions(model.pace),)
     return replace(result, start_states=max(count, len(found)), failing_states=len(found), timing=timing), times
+
+
+def _describe_assumptions(pace: Pace) -> str:
+    messages = f"a round trip takes {pace.describe_round_trip()}" if pace.delays else "a message takes up to 1 ms"
+    return f"{pace.describe_timers()}, {messages}, and an action happens at once"
 
 
 def prepare_trials(model: Model, claim: Property) -> Trials:
@@ -126,7 +131,7 @@ def find_late_run(trials: Trials, trace: Trace, faults: LastingFaults) -> tuple[
                 latest = outage.milliseconds
                 took, aftermath = f"takes {show_duration(latest)}", describe_timeouts(outage, faults)
             share = f"{len(late)} of {len(outages)} {kind[0].plural}"
-            timing = "if timers keep their durations and messages are quick"
+            timing = f"if {trials.cluster.model.pace.describe()}"
             clause = f"{timing}, {share} that begin after the last step take more than {limit}"
             text = quote(trials.cluster.model.protocol, claim.expression)
             violation = Violation(claim.name, text, (clause,), f"{claim.name} {took}", faults, is_stall=True)

@@ -101,7 +101,7 @@ def describe_livelock(livelock: Livelock, faults: LastingFaults, length: int) ->
     verdict = f"{claim.name} makes no progress {position} with realistic timing, in {share}"
     uncalled = " or ".join(f"`{name}`" for name in sorted(claim.without_inputs | excuses | (aids & HANDOVER)))
     calls = f", and nobody calls {uncalled}" if uncalled else ""
-    premise = f"if timers keep their durations and messages are quick{calls}"
+    premise = f"if {trials.cluster.model.pace.describe()}{calls}"
     steps = f" or {MAX_STEPS:,} steps" if livelock.outage.is_cut_short else ""
     clauses = [f"{premise}, {share} are still without the goal after {LONG} of their longest timeouts{steps}"]
     if excuses:

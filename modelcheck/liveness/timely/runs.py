@@ -7,7 +7,7 @@ import math
 from collections.abc import Callable, Collection, Sequence
 from copy import copy
 from random import Random
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple, Self, TypeVar
 
 from oneleader.modelcheck.liveness.timely.cluster import Cluster, Effect, Locals
 from oneleader.modelcheck.semantics.model import Name, Step, StepKind
@@ -240,19 +240,24 @@ class Run:
 
 
 class DelayedRun(Run):
-    """A run in which each message takes a small random time. A model with clocks has no such small times."""
+    """A run in which each message takes a random time, which is small unless the model states its delays.
+
+    A model with clocks has no such times.
+    """
 
     def __init__(self, cluster: Cluster, start: Start, rng: Random) -> None:
         super().__init__(cluster, start, rng)
         shortest = min((timer.longest for timer in cluster.timers if timer.longest), default=math.inf)
         self._delay = 0 if cluster.tick else min(MAX_DELAY, shortest / DELAYS_PER_TIMEOUT)
+        self._delays = () if cluster.tick else cluster.model.pace.delays
         self._travelling: list[tuple[float, int, int]] = []
         self._last_arrivals: dict[tuple[int, int], float] = {}
         self._sent_count = self._exchanged = 0
 
     @property
     def is_quiet(self) -> bool:
-        return not (self.in_flight or self._travelling)
+        """Whether no message arrives at once. With stated delays, some may be on their way at all times."""
+        return not (self.in_flight or (self._travelling and not self._delays))
 
     def get_start(self) -> Start:
         """Return the current state, without the ages of its timers and messages."""
@@ -260,7 +265,7 @@ class DelayedRun(Run):
         pending = (*self.deferred, *self.in_flight, *travelling)
         return Start(tuple(self.locals), tuple(event for event in pending if self._is_up[self.cluster.actors[event]]))
 
-    def fork(self, rng: Random) -> DelayedRun:
+    def fork(self, rng: Random) -> Self:
         """Return a copy that goes on with other random numbers, and that nothing observes."""
         other = copy(self)
         vars(other).update({name: copy(part) for name, part in vars(self).items() if isinstance(part, list | dict)})
@@ -282,7 +287,7 @@ class DelayedRun(Run):
 
     def deliver_next(self) -> bool:
         """Deliver a message even if a timer is due first, and return whether there was one."""
-        if self.is_quiet:
+        if not (self.in_flight or self._travelling):
             return False
         if not self.in_flight:
             self._land()
@@ -295,7 +300,9 @@ class DelayedRun(Run):
             moment = self.now + share * max(first - self.now, 0)
             if self.cluster.tick and (ticks := int(moment // self.cluster.tick - self._ticks)) > 0:
                 self._take_ticks(ticks)
-            self.now = moment
+            while self._travelling and self._travelling[0][0] <= min(moment, *self.due):
+                self.deliver_next()
+            self.now = min(moment, max(self.now, min(self.due)))
 
     def age_timers(self, *, is_each_alone: bool) -> None:
         """Let the timers without a clock have run for a random time: each for its own, or those of a process alike."""
@@ -325,9 +332,10 @@ class DelayedRun(Run):
             self.in_flight += deliveries
             return
         for event in deliveries:
-            arrival = self.now + self._delay * (1 + self.random()) / 2
+            link = self.cluster.links[event]
+            is_remote = self._delays and link[0] != link[1]
+            arrival = self.now + (self.choose(self._delays) if is_remote else self._delay * (1 + self.random()) / 2)
             if self._is_ordered:
-                link = self.cluster.links[event]
                 arrival = self._last_arrivals[link] = max(arrival, self._last_arrivals.get(link, 0))
             self._sent_count += 1
             heapq.heappush(self._travelling, (arrival, self._sent_count, event))

@@ -129,7 +129,7 @@ Cluster = Annotated[
 RoundTrips = Annotated[
     Path | None,
     Option(
-        "Take message delays from round-trip times instead of --delay. Pass a time, such as 40ms, or a file that "
+        "Simulate messages with these round-trip times. Pass a time, such as 40ms, or a file that "
         "holds the output of `ping` or one time per line in milliseconds.",
         metavar="TIME|FILE",
         shown="none",

@@ -1,4 +1,4 @@
-"""Parse the options with which `tune` and `compare` describe the environment of a cluster."""
+"""Parse the options that describe the environment of a cluster."""
 
 from __future__ import annotations
 
@@ -20,6 +20,7 @@ from oneleader.spec.protocol import Protocol
 DEFAULT_LOSS_PROBABILITY = 0.001
 """The least probability of message loss for which timers are chosen, unless the user states one."""
 DEFAULT_PAUSE_INTERVAL = "1 min"
+DELAY_STEPS = 200
 
 
 def parse_delays(round_trips: Path, where: str) -> Distribution:
@@ -34,6 +35,13 @@ def parse_delays(round_trips: Path, where: str) -> Distribution:
         if round_trips.name[:1].isdecimal() and len(round_trips.parts) == 1:
             raise DistributionError(f"{where}: {round_trips}: no such file, and not a time with a unit, such as 40ms")
     return read_round_trips(round_trips, where)
+
+
+def tabulate_delays(delay: Distribution, distance: float = 0.0) -> tuple[float, ...]:
+    """Return equally likely one-way delays in milliseconds for the model checker, each longer by `distance` seconds."""
+    parts = ((step + 0.5) / DELAY_STEPS for step in range(DELAY_STEPS))
+    delays = tuple(round(1000 * (delay.quantile(part) + distance), 3) for part in parts)
+    return delays[:1] if delays[0] == delays[-1] else delays
 
 
 def parse_pauses(text: str, where: str) -> Pauses | None:

@@ -212,5 +212,5 @@ def test_lease_is_stated_if_it_outlasts_the_election(timer, lease):
     text = text.replace("    timer heartbeat", "    timer patience: 5 s\n    timer heartbeat")
     text = text.replace("a quorum within election", f"a quorum within {timer}") + "on timeout patience: pass\n"
     results = run_timely(text.replace("on start:\n", "on start:\n    reset patience\n"))
-    assert summarize_outages(results)[0].lease == lease
+    assert max(lease, 350) < summarize_outages(results)[0].node_failover < 1.1 * max(lease, 400)
     assert any("lease" in line for line in describe_outages(results)) is bool(lease)
