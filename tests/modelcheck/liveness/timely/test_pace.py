@@ -64,7 +64,9 @@ def test_deadline_is_tested_with_the_round_trips_and_the_saved_run_replays(tmp_p
     assert run_cli("check", spec, "--round-trips", "120ms", "--trace", run).returncode == 1
     saved = json.loads(run.read_text())
     assert (saved["version"], saved["pace"]) == (5, {"delays_ms": [60.0], "timers_ms": {}})
-    assert run_cli("replay", spec, run).returncode == 1
+    replayed = run_cli("replay", spec, run)
+    assert replayed.returncode == 0
+    assert "a round trip takes 120 ms" in replayed.stdout
 
 
 @pytest.mark.parametrize(("spec", "round_trips"), [("bully_timed", "12ms"), ("raft", "12"), ("raft", "missing.txt")])
