@@ -34,7 +34,7 @@ os.environ["OPENBLAS_NUM_THREADS"] = "1"
 requests.BUDGET_STEPS = 60
 # The random walks would compile four more models for each command. `default_walks` restores them.
 skip_random_tests()
-budgets.WALK_STEPS = 200_000
+WALK_STEPS, budgets.WALK_STEPS = budgets.WALK_STEPS, 200_000
 # So would the search for a counterexample with fewer faults. `simpler_runs` restores it.
 SIMPLER_RUN_STATES, budgets.SIMPLER_RUN_STATES = budgets.SIMPLER_RUN_STATES, 0
 # The search for a further violated property must not depend on the machine's speed.
@@ -107,6 +107,12 @@ def quickly_compiled() -> Iterator[None]:
 def default_walks(monkeypatch: pytest.MonkeyPatch) -> None:
     """Let the commands of one test take random walks, with a budget that is enough for a small spec."""
     restore_random_tests(monkeypatch)
+
+
+@pytest.fixture
+def full_walks(default_walks: None, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Give the random walks the budget that a user's command has, which some bugs of five nodes need."""
+    monkeypatch.setattr(budgets, "WALK_STEPS", WALK_STEPS)
 
 
 @pytest.fixture
