@@ -41,13 +41,14 @@ class RefinesOptions:
         ),
     ] = None
     sizes: Annotated[
-        str,
+        str | None,
         Option(
             "Prove refinement for these numbers of processes of each type, from 1 to 15.",
             ("--nodes", "--sizes"),
             metavar="SIZES",
+            shown="3,4,5",
         ),
-    ] = "3,4,5"
+    ] = None
     recovery: Annotated[bool, Option("Also try to prove the spec's `recovers` properties. This can take minutes.")] = (
         False
     )

@@ -98,9 +98,7 @@ def _find_incompatibilities(full: Protocol, core: Protocol) -> Iterator[str]:
         for (_, name), parameter in find_nat_parameters(item).items():
             line = parameter.span.line
             yield f"{item.name} has the `nat` input parameter `{name}` (line {line}), which refinement does not support"
-        # A refinement passes on properties for all sizes, so even an assumption that only counts processes is refused.
-        assumed = next(((f"`assume {assumption.name}`", assumption) for assumption in item.assumptions), None)
-        if (found := assumed or find_cluster_wide_construct(item)) is not None:
+        if (found := find_cluster_wide_construct(item)) is not None:
             yield f"{item.name} has {found[0]} (line {found[1].span.line}), which refinement does not support"
     if not core.network.is_growing_set:
         yield f"the network of {core.name} needs `duplication, reordering`, so that it can match any delivery"

@@ -60,9 +60,6 @@ def export_lean(instance: Instance, advice: ProofHints | None = None) -> str:
     refuse_what_no_export_has(protocol)
     refuse_founders(protocol)
     refuse_assumptions(protocol)
-    for assumption in protocol.assumptions:
-        reason = "the Lean export is about any number of processes; export to TLA+ or Murphi instead"
-        raise InexpressibleError(protocol.source, f"`assume {assumption.name}`", reason, assumption.span)
     _refuse_time_and_order(instance)
     _refuse_negative_numbers(protocol)
     output = HandlerOutput(allocate_names(instance, may_fail(protocol)))
@@ -128,6 +125,7 @@ def _render_header(lean_names: LeanNames) -> list[str]:
             "",
             "A sent message may be delivered any number of times, in any order, or never. Numbers are unbounded.",
             *describe_assumptions(lean_names.instance),
+            *(f"not assumed, because the theorem is about any size: {item.name}" for item in protocol.assumptions),
         ),
         "",
     ]
