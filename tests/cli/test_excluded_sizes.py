@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+import os
 from dataclasses import replace
 from pathlib import Path
 
@@ -61,6 +63,11 @@ LINE = "assume cluster_size: size(node) == 2"
 FOUNDED = PAIR.replace("    leads: bool", "    durable members: set of node = founders\n    leads: bool").replace(
     "if t == term:", "if t == term and voter in members:"
 )
+UNORDERED = (
+    PAIR.replace("network: loss", "network: loss, duplication, reordering")
+    .replace(", channel <= 1", "")
+    .replace(" or t == term and size(node) > 2", "")
+)
 TWO_KINDS = "protocol p\nprocess a:\n    x: bool = false\nprocess b:\n    y: bool = false\n"
 
 
@@ -110,6 +117,22 @@ def test_spec_with_founders_and_the_line_passes(command: str, tmp_path: Path) ->
     assert status == 0, output
 
 
+@pytest.mark.usefixtures("default_walks")
+def test_run_tests_the_size_of_the_configured_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The spec is checked with two nodes, and has two leaders only with seven."""
+    monkeypatch.setattr(os, "execve", lambda *_: None)
+    text = PAIR.replace(
+        "on vote(t) from voter if t == term:", "on vote(t) from voter if t == term and size(node) in {2, 7}:"
+    )
+    (tmp_path / "pair.elect").write_text(text, encoding="utf-8")
+    statuses = []
+    for count in (2, 7):
+        members = "".join(f'node{number} = "127.0.0.1:{7000 + number}"\n' for number in range(1, count + 1))
+        (tmp_path / "node.toml").write_text(f"[members]\n{members}", encoding="utf-8")
+        statuses.append(run_cli("run", "node.toml", "--spec", "pair.elect", "--", "true", cwd=tmp_path).returncode)
+    assert statuses == [0, 1]
+
+
 def test_spec_without_a_check_is_searched_with_an_allowed_size() -> None:
     protocol = api.parse(f"{PAIR.partition('check quick')[0]}{LINE}\n")
     assert vet(protocol, "pair.elect", make_plain_run(1), is_quick=True).is_safe
@@ -128,10 +151,28 @@ def test_excluded_size_is_refused(command: str, tmp_path: Path) -> None:
     assert "E0319" in output
 
 
-def test_lean_export_refuses_the_line_by_name(tmp_path: Path) -> None:
-    status, output = run(tmp_path, f"{PAIR}{LINE}\n", "export --to lean")
-    assert status == 2
-    assert "assume cluster_size" in output
+def test_lean_export_claims_no_less_with_the_line(tmp_path: Path) -> None:
+    (_, plain), (status, sized) = (
+        run(tmp_path, text, "export --to lean") for text in (UNORDERED, f"{UNORDERED}{LINE}\n")
+    )
+    assert status == 0
+    (added,) = (line for line in sized.splitlines() if line not in plain.splitlines())
+    assert "cluster_size" in added
+
+
+@pytest.mark.parametrize(
+    ("own", "abstract", "options", "sizes"),
+    [(LINE, "", "", [2]), (LINE, LINE, "", [2]), (LINE, "", "--nodes 3", None), ("", LINE, "", None)],
+)
+def test_refinement_takes_only_sizes_that_both_specs_allow(own, abstract, options, sizes, tmp_path: Path) -> None:
+    text = UNORDERED.replace("    timer election: 150 ms .. 300 ms\n", "").replace("    reset election\n", "    pass\n")
+    text = text.replace("on timeout election:", "action stand:")
+    (tmp_path / "core.elect").write_text(f"{text}{abstract}\n", encoding="utf-8")
+    status, output = run(tmp_path, f"{text}{own}\n", f"refines --core core.elect --json --no-progress {options}")
+    if sizes is None:
+        assert (status, "E0319" in output) == (2, True)
+    else:
+        assert (status, json.loads(output)["proved"]) == (0, sizes)
 
 
 @pytest.mark.parametrize(

@@ -9,8 +9,12 @@ import shutil
 import sys
 import tempfile
 import tomllib
+from collections import Counter
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
+from string import digits
+from typing import Any
 
 from oneleader import runtime
 from oneleader.cli.nodes.generate import emit
@@ -20,6 +24,7 @@ from oneleader.cli.output.console import exit_on_error, fail, name_flag, read
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.package import generate_package
 from oneleader.codegen.python.vendored import vendor_runtime
+from oneleader.modelcheck.search.models import list_sizes
 from oneleader.runtime.supervision.process_inheritance import read_environment
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.cache import list_oldest, writable_cache
@@ -66,7 +71,8 @@ def run_node(request: RunOptions) -> None:
     for name in URL_OPTIONS:
         if getattr(request, name) not in (None, False):
             fail(f"{name_flag(name)} applies only to the URL of a lock service, not to a configuration file")
-    if not request.command and not _serves_http(Path(request.config)):
+    settings = _read_settings(Path(request.config))
+    if not request.command and "http" not in settings:
         fail(
             "missing command: put it after `--`, for example: oneleader run node.toml -- ./work. To run as a sidecar "
             f'that serves /leader instead, add a line such as http = "127.0.0.1:8101" to {request.config}'
@@ -77,7 +83,8 @@ def run_node(request: RunOptions) -> None:
         Path(request.config).stat()  # fail early, because generating a node is slow
     environment = read_environment()  # before a solver or a compiler can add to it
     protocol = read(request.spec or list_builtin_specs()[DEFAULT])
-    directory = get_cached_package(protocol, request.spec or DEFAULT, refuse_unsafe=request.refuse_unsafe)
+    deployed = _list_unchecked_sizes(protocol, settings.get("members"))
+    directory = get_cached_package(protocol, request.spec or DEFAULT, deployed, refuse_unsafe=request.refuse_unsafe)
     options = [
         *(("--node", request.node) if request.node is not None else ()),
         *(("--grace", request.grace) if request.grace is not None else ()),
@@ -88,29 +95,41 @@ def run_node(request: RunOptions) -> None:
     os.execve(sys.executable, (sys.executable, "-c", BEGIN, str(directory), *arguments), environment)
 
 
-def _serves_http(config: Path) -> bool:
-    """Return whether the configuration enables HTTP. Errors in the file are left for the node to report."""
+def _read_settings(config: Path) -> dict[str, Any]:
+    """Return the keys of a configuration. Errors in the file are left for the node to report."""
     try:
-        return "http" in tomllib.loads(read_text(config))
+        return tomllib.loads(read_text(config))
     except (OSError, TextDecodeError, tomllib.TOMLDecodeError):
-        return False
+        return {}
 
 
-def get_cached_package(protocol: Protocol, spec: Path | str, *, refuse_unsafe: bool = True) -> Path:
+def _list_unchecked_sizes(protocol: Protocol, members: object) -> list[tuple[int, ...]]:
+    """Return the size of the configured cluster, unless a check of the spec has it."""
+    if not isinstance(members, dict):
+        return []
+    kinds = Counter(name.rstrip(digits) for name in members)
+    sizes = tuple(kinds[kind.name] for kind in protocol.kinds)
+    return [sizes] if all(sizes) and sizes not in list_sizes(protocol.checks) else []
+
+
+def get_cached_package(
+    protocol: Protocol, spec: Path | str, deployed: Sequence[tuple[int, ...]] = (), *, refuse_unsafe: bool = True
+) -> Path:
     """Return the cache directory that holds the protocol's package.
 
-    The spec is checked, and the package generated and proved, on first use and whenever its contents would change.
-    It is not evicted while this process, or the node that replaces it, is running.
+    The spec is checked, and the package generated and proved, on first use, whenever its contents would change,
+    and for each new `deployed` size. It is not evicted while this process, or the node that replaces it, is running.
     """
     with exit_on_error("the cache"):
         cache = writable_cache() / "nodes"
         cache.mkdir(exist_ok=True)
-        directory = cache / f"{protocol.name}-{_hash_package(protocol)}{'' if refuse_unsafe else '-unchecked'}"
+        checked = [str(count) for sizes in deployed for count in sizes] if refuse_unsafe else ["unchecked"]
+        directory = cache / "-".join((protocol.name, _hash_package(protocol), *checked))
         if _pin_package(directory):
             return directory
         print(f"oneleader: generating and verifying the node for {protocol.title} (first run only)", file=sys.stderr)
         if refuse_unsafe:
-            print_warnings(vet_or_exit(protocol, spec).warnings)
+            print_warnings(vet_or_exit(protocol, spec, deployed=deployed).warnings)
         staging = Path(tempfile.mkdtemp(prefix=".new-", dir=cache))
         try:
             for name, text in emit(protocol, PACKAGE).files.items():
