@@ -1,13 +1,15 @@
 """Measure the time until `check`, with empty caches, shows the run of a bug.
 
 A liveness bug names its fix in a comment. Both are checked, and the fix must show no run. A bug in a
-folder whose name ends in `outages` also counts if `check` names a slow recovery, endless messages or broken links.
+folder whose name ends in `outages` also counts if `check` names a slow recovery, endless messages or broken links, or a
+needless election that the fix does not have.
 """
 
 import argparse
 import re
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 
 from bench.support.measure import ONELEADER, ROOT, Timing, describe_machine, wait_for_answer
@@ -24,10 +26,16 @@ OUTAGES = (
         for name in ("bridge_held", "candidate_outruns", "farewell_sticks", "fixed_timeout")
     ),
 )
+LATER_OUTAGES = tuple(sorted((LIVENESS_BUGS / "later_outages").glob("*.elect")))
 SYMPTOMS = {
     "waiting for the timer": "slow recovery",
     "answer each other": "endless messages",
     "if links stay broken": "broken links",
+}
+NEEDLESS_ELECTIONS = {
+    "deposed if a follower": "returning follower",
+    "deposed if an old leader": "late messages",
+    "deposed if a failover": "slow failover",
 }
 FIX = re.compile(r"^# Fix: (\S+)$", re.MULTILINE)
 GOAL_SECONDS, OUTAGE_GOAL_SECONDS, GOAL_SHARE = 15.0, 10.0, 0.9
@@ -39,8 +47,10 @@ def read_run(line: str) -> str:
     return "yes" if CHART_START.match(line) else ""
 
 
-def read_finding(line: str) -> str:
-    return read_run(line) or next((f"no, but {name}" for text, name in SYMPTOMS.items() if text in line), "")
+def read_finding(line: str, harmless: Container[str] = ()) -> str:
+    """Return the finding in a line, unless it is one of the `harmless` needless elections."""
+    symptoms = SYMPTOMS | {text: name for text, name in NEEDLESS_ELECTIONS.items() if text not in harmless}
+    return read_run(line) or next((f"no, but {name}" for text, name in symptoms.items() if text in line), "")
 
 
 def find_fix(spec: Path) -> Path | None:
@@ -53,21 +63,33 @@ def time_run(spec: Path, options: Sequence[str], limit_seconds: float, read: Cal
     return wait_for_answer([*ONELEADER, "check", *options], spec.read_text(encoding="utf-8"), read, limit_seconds)
 
 
+def check_fix(fix: Path, limit_seconds: float) -> tuple[bool, set[str]]:
+    """Return whether a fix gets a false alarm, and its needless elections, which say nothing about the bug."""
+    harmless: set[str] = set()
+
+    def read(line: str) -> str:
+        harmless.update(text for text in NEEDLESS_ELECTIONS if text in line)
+        return read_run(line)
+
+    return bool(time_run(fix, [], limit_seconds, read).answer), harmless
+
+
 def measure_group(title: str, specs: Sequence[Path], limit_seconds: float) -> bool:
     """Print a table for some specs, and return whether they meet the goal."""
     print(f"\n| {title} | Run shown | Wall time | CPU time |\n|---|---|--:|--:|")
     is_outage = all(spec.parent.name.endswith("outages") or spec in OUTAGES for spec in specs)
-    read, goal_seconds = (read_finding, OUTAGE_GOAL_SECONDS) if is_outage else (read_run, GOAL_SECONDS)
+    goal_seconds = OUTAGE_GOAL_SECONDS if is_outage else GOAL_SECONDS
+    fixes = {fix: check_fix(fix, limit_seconds) for fix in dict.fromkeys(filter(None, map(find_fix, specs)))}
     quick_count = 0
     for spec in specs:
-        timing = time_run(spec, [], limit_seconds, read)
+        harmless = NEEDLESS_ELECTIONS if (fix := find_fix(spec)) is None else fixes[fix][1]
+        timing = time_run(spec, [], limit_seconds, partial(read_finding, harmless=harmless) if is_outage else read_run)
         quick_count += bool(timing.answer) and timing.wall_seconds <= goal_seconds
         shown = timing.answer or "no"
         print(f"| `{spec.stem}` | {shown} | {timing.wall_seconds:.1f} s | {timing.cpu_seconds:.1f} s |", flush=True)
     outcome = "problems were named" if is_outage else "runs were shown"
     print(f"\n{quick_count} of {len(specs)} {outcome} within {goal_seconds:.0f} s.")
-    fixes = list(dict.fromkeys(filter(None, map(find_fix, specs))))
-    alarms = [fix.stem for fix in fixes if time_run(fix, [], limit_seconds).answer]
+    alarms = [fix.stem for fix, (has_alarm, _) in fixes.items() if has_alarm]
     if fixes:
         print(f"False alarms on {len(fixes)} fixes, each within {limit_seconds:.0f} s: {', '.join(alarms) or 'none'}.")
     return quick_count >= GOAL_SHARE * len(specs) and not alarms
@@ -80,8 +102,9 @@ def main() -> int:
     parser.add_argument("--outages", action="store_true", help="take the bugs that cause outages as its own specs")
     parser.add_argument("--limit", type=float, default=60.0, metavar="SECONDS", help="the wall time for each spec")
     arguments = parser.parse_args()
-    own: dict[str, Sequence[Path]] = {"Outage": OUTAGES} if arguments.outages else {"Bug": SPECS}
-    groups = {} if arguments.only_folders else own
+    outages = {"Outage": OUTAGES, "Later outage": LATER_OUTAGES}
+    own: Mapping[str, Sequence[Path]] = outages if arguments.outages else {"Bug": SPECS}
+    groups = {} if arguments.only_folders else dict(own)
     groups |= {str(folder): sorted(folder.glob("*.elect")) for folder in arguments.folders}
     if not groups or not all(groups.values()):
         parser.error("expected folders that contain .elect files")

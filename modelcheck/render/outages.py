@@ -6,6 +6,8 @@ from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.render.layout import join_words
+from oneleader.modelcheck.render.needless_elections import OCCASIONS, describe_needless_elections
+from oneleader.modelcheck.search.needless_elections import select_deposing, sum_needless_elections
 from oneleader.modelcheck.search.outage_figures import (
     OutageFigures,
     list_broken_links,
@@ -61,6 +63,8 @@ def list_noteworthy(results: Sequence[TimelyResult]) -> dict[str, str]:
     """Return the lines that should not wait for the end of a slow check, each under a topic that stays the same."""
     slow = (figures for figures in summarize_outages(results) if figures.is_slow)
     lines = {item.claim.name: f"{item.claim.name} typically takes {_describe_times(item)}" for item in slow}
+    deposing = select_deposing(sum_needless_elections(results))
+    lines |= {OCCASIONS[item.count.disturbance]: describe_needless_elections(item) for item in deposing}
     return lines | {line: line for line in (*warn_of_endless_messages(results), *remark_on_broken_links(results))}
 
 

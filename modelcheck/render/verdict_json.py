@@ -33,6 +33,7 @@ from oneleader.modelcheck.render.verdict_schema import (
     ExplorationPart,
     FaultAssumed,
     LeadsTo,
+    NeedlessElectionsPart,
     NeverTaken,
     OutagePart,
     PropertyFound,
@@ -52,6 +53,7 @@ from oneleader.modelcheck.render.verdict_schema import (
 from oneleader.modelcheck.replay.trace_writer import trace_to_json
 from oneleader.modelcheck.search.advice.iterative_bounds import DeepeningResult
 from oneleader.modelcheck.search.models import describe_sizes
+from oneleader.modelcheck.search.needless_elections import NeedlessElections, sum_needless_elections
 from oneleader.modelcheck.search.outage_figures import (
     OutageFigures,
     count_given_up,
@@ -120,6 +122,7 @@ def verdict_to_json(
             stalls=[_convert_stall(stall) for stall in stalls if not stall.excuses] or UNSET,
             conditional_stalls=[_convert_stall(stall) for stall in stalls if stall.excuses] or UNSET,
             outages=list(map(_convert_outages, summarize_outages(timely))) or UNSET,
+            needless_elections=list(map(_convert_needless_elections, sum_needless_elections(timely))) or UNSET,
             given_up_runs=count_given_up(timely) or UNSET,
             endless_messages=list(list_endless_messages(timely)) or UNSET,
             broken_links=list(map(_convert_broken_links, list_broken_links(timely))) or UNSET,
@@ -145,6 +148,12 @@ def _convert_outages(figures: OutageFigures) -> OutagePart:
         node_failover_ms=figures.node_failover or UNSET,
         round_trip_ms=figures.slowest.model.pace.round_trip or UNSET,
     )
+
+
+def _convert_needless_elections(item: NeedlessElections) -> NeedlessElectionsPart:
+    count, sizes = item.count, dict(zip(item.model.kinds, item.model.sizes, strict=True))
+    explanation = list(count.example) or UNSET
+    return NeedlessElectionsPart(count.disturbance.value, sizes, count.runs, count.deposed, count.given_up, explanation)
 
 
 def _convert_broken_links(result: TimelyResult) -> BrokenLinksPart:

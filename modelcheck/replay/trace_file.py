@@ -215,7 +215,7 @@ def read_stall(file: File, model: Model) -> LastingFaults | None:
     names = {str(name): name for group in model.names for name in group}
     try:
         cut = tuple((names[sender], names[receiver]) for sender, receiver in file.stall.cut)
-        return LastingFaults(tuple(names[name] for name in file.stall.down), cut)
+        return LastingFaults(tuple(names[name] for name in file.stall.down), cut, file.stall.restart)
     except KeyError as error:
         raise TraceError(f"`stall` names the unknown process {error}") from None
 

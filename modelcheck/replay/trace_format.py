@@ -94,6 +94,7 @@ class RestPart(_Strict):
 class StallPart(_Strict):
     down: list[str]
     cut: list[tuple[str, str]]
+    restart: bool = False
 
 
 _Milliseconds = Annotated[int, msgspec.Meta(ge=0, le=10**15)]

@@ -112,7 +112,8 @@ def trace_to_json(trace: Trace) -> dict[str, Any]:
 
 
 def _stall_to_json(faults: LastingFaults) -> dict[str, Any]:
-    return {"down": list(map(str, faults.down)), "cut": [list(map(str, link)) for link in faults.cut]}
+    parts = {"down": list(map(str, faults.down)), "cut": [list(map(str, link)) for link in faults.cut]}
+    return {**parts, "restart": True} if faults.has_restart else parts
 
 
 def _pace_to_json(pace: Pace) -> dict[str, Any]:

@@ -18,6 +18,8 @@ class LastingFaults:
 
     down: tuple[Name, ...] = ()
     cut: tuple[tuple[Name, Name], ...] = ()
+    has_restart: bool = False
+    """Whether a process outside the quorum of a `stays` is down for a while, once the cluster has settled."""
 
 
 @immutable

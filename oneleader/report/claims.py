@@ -11,7 +11,7 @@ from itertools import groupby
 from typing import assert_never
 
 from oneleader.modelcheck.liveness.models.bounded_response_model import has_stricter_timing, list_omitted_causes
-from oneleader.modelcheck.liveness.results import BoundedResponseResult, StaysResult
+from oneleader.modelcheck.liveness.results import BoundedResponseResult, DisturbanceCount, StaysResult
 from oneleader.modelcheck.proof.trusted.recovery.claims import ELECTION_CLAIMS
 from oneleader.modelcheck.proof.trusted.recovery.schedule import (
     ELECTION_GOALS,
@@ -20,6 +20,7 @@ from oneleader.modelcheck.proof.trusted.recovery.schedule import (
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.render.labels import name_property
 from oneleader.modelcheck.render.outages import format_time, list_slower_goals, select_figures
+from oneleader.modelcheck.search.needless_elections import select_deposing, sum_needless_elections
 from oneleader.modelcheck.search.outage_figures import count_given_up
 from oneleader.modelcheck.search.table import Table
 from oneleader.modelcheck.search.verdict import (
@@ -133,6 +134,7 @@ def state_results(evidence: Evidence, version: str) -> tuple[QuotableClaim, ...]
         (ClaimStatus.PROVED, [*(() if proofs else exclusivity), *recovery, *claim_rejoining(evidence)]),
         (ClaimStatus.CHECKED, [] if violations or not (proofs or checks) else list(_describe_deadlines(evidence))),
         (ClaimStatus.UNKNOWN, [] if violations else list(_describe_outages(evidence))),
+        (ClaimStatus.UNKNOWN, [] if violations else list(_describe_needless_elections(evidence))),
     )
     return tuple(
         stamp_claim(evidence.protocol, standing, text, version) for standing, texts in groups for text in texts
@@ -319,6 +321,22 @@ def _describe_outages(evidence: Evidence) -> Iterator[Statement]:
             ),
             longest=longest,
         )
+
+
+def _describe_needless_elections(evidence: Evidence) -> Iterator[Statement]:
+    for sizes, group in groupby(sum_needless_elections(evidence.timely), lambda item: item.model.sizes):
+        counts = tuple(_describe_count(item.count) for item in group)
+        yield state("claim.needless_elections", sizes=describe_sizes(evidence.protocol, [sizes]), counts=counts)
+    for item in select_deposing(sum_needless_elections(evidence.timely)):
+        occasion = state(f"disturbance.{item.count.disturbance.value}")
+        steps = " ".join(f"{line[0].upper()}{line[1:]}." for line in item.count.example).removesuffix(".")
+        yield state("claim.needless_election", occasion=occasion, steps=steps)
+
+
+def _describe_count(count: DisturbanceCount) -> Statement:
+    occasion = state(f"disturbance.{count.disturbance.value}")
+    share = state("disturbance.share", occasion=occasion, deposed=count.deposed, runs=count.runs)
+    return state("disturbance.given_up", share=share, runs=count.given_up) if count.given_up else share
 
 
 def _describe_guarantee(protocol: Protocol, names: Iterable[str]) -> Statement | None:

@@ -36,7 +36,7 @@ MAX_EVENTS = 10
 """The most kinds of event that are described."""
 
 
-class _Occurrence(NamedTuple):
+class Occurrence(NamedTuple):
     event: int
     local: int
     effect: Effect
@@ -93,10 +93,8 @@ def describe_future(trials: Trials, run: Run, faults: LastingFaults) -> Iterator
     """Continue a run that is stuck, and yield sentences about what happens in it. Raises UndecidedRunError."""
     cluster = trials.cluster
     actions = [lambda: run.request(cluster.actions)] if cluster.actions else []
-    occurrences: list[_Occurrence] = []
-    run.on_step = lambda event, effect: occurrences.append(
-        _Occurrence(event, run.locals[cluster.actors[event]], effect)
-    )
+    occurrences: list[Occurrence] = []
+    run.on_step = lambda event, effect: occurrences.append(Occurrence(event, run.locals[cluster.actors[event]], effect))
     for _ in trials.follow(run, 1, actions, 0.1):
         pass
     settled = len(occurrences)
@@ -162,7 +160,7 @@ def _describe_survivors(cluster: Cluster, faults: LastingFaults, leaders: Sequen
     return ", ".join(parts[:-1]) + (", and " if len(parts) > 1 else "") + parts[-1]
 
 
-def _describe_loss(cluster: Cluster, occurrences: Sequence[_Occurrence], position: int, subject: str) -> Iterator[str]:
+def _describe_loss(cluster: Cluster, occurrences: Sequence[Occurrence], position: int, subject: str) -> Iterator[str]:
     """Yield the chain of messages from a timeout to the step that falsifies the condition."""
     chain = [occurrences[position]]
     for earlier in reversed(occurrences[:position]):
@@ -170,12 +168,12 @@ def _describe_loss(cluster: Cluster, occurrences: Sequence[_Occurrence], positio
             chain.insert(0, earlier)
     for occurrence in chain:
         ending = f", which makes the condition false{subject}" if occurrence is chain[-1] else ""
-        yield _describe_occurrence(cluster, occurrence) + ending
+        yield describe_occurrence(cluster, occurrence) + ending
 
 
-def _describe_events(cluster: Cluster, occurrences: Sequence[_Occurrence]) -> Iterator[str]:
+def _describe_events(cluster: Cluster, occurrences: Sequence[Occurrence]) -> Iterator[str]:
     """Yield one example of each kind of event, with the other processes to which it happens for the same reason."""
-    groups: dict[object, list[_Occurrence]] = {}
+    groups: dict[object, list[Occurrence]] = {}
     for item in {(item.local, item.event): item for item in occurrences}.values():
         step = cluster.steps[item.event]
         sent = tuple(
@@ -186,7 +184,7 @@ def _describe_events(cluster: Cluster, occurrences: Sequence[_Occurrence]) -> It
             cluster.owners[item.local].kind,
             item.effect.is_handled,
             sent,
-            () if sent else tuple(QUOTED_SOURCE.findall(_describe_occurrence(cluster, item))),
+            () if sent else tuple(QUOTED_SOURCE.findall(describe_occurrence(cluster, item))),
         )
         groups.setdefault(key, []).append(item)
     # If there are too many, the rejections say the most.
@@ -194,10 +192,11 @@ def _describe_events(cluster: Cluster, occurrences: Sequence[_Occurrence]) -> It
     for group in (group for group in groups.values() if group in shown):
         others = sorted({cluster.owners[item.local] for item in group} - {cluster.owners[group[0].local]})
         likewise = f"; likewise {_join(others)}" if others else ""
-        yield f"{_describe_occurrence(cluster, group[0])}{likewise}"
+        yield f"{describe_occurrence(cluster, group[0])}{likewise}"
 
 
-def _describe_occurrence(cluster: Cluster, occurrence: _Occurrence) -> str:
+def describe_occurrence(cluster: Cluster, occurrence: Occurrence, *, explains_silence: bool = True) -> str:
+    """Say which handler takes an event and what it sends, or else why none does or why it sends nothing."""
     model, step, effect = cluster.model, cluster.steps[occurrence.event], occurrence.effect
     name, written = cluster.owners[occurrence.local], model.protocol.written or model.protocol
     if step.packet is not None:
@@ -216,6 +215,8 @@ def _describe_occurrence(cluster: Cluster, occurrence: _Occurrence) -> str:
         packets = (packet for event in effect.deliveries if (packet := cluster.steps[event].packet))
         sent = _join(dict.fromkeys(describe_packet(model, packet) for packet in packets))
         text = f"{name} handles {subject} (line {handler.span.line})" + (f" and sends {sent}" if sent else "")
+        if not explains_silence:
+            return text
         if not sent and handler.guard is not None and handler is not candidates[-1][0]:  # It hides a later handler.
             return (
                 f"{name} handles {subject} and sends nothing, because {explain_guard(handler.guard, execution.scope)}"
@@ -237,7 +238,7 @@ def _find_skipped_branch(handler: ir.Handler, execution: handlers.HandlerExecuti
     return description
 
 
-def _describe_starved_timers(cluster: Cluster, occurrences: Sequence[_Occurrence], run: Run) -> Iterator[str]:
+def _describe_starved_timers(cluster: Cluster, occurrences: Sequence[Occurrence], run: Run) -> Iterator[str]:
     """Yield the timers that stay armed, but are always reset before they expire."""
     fired = {item.event for item in occurrences}
     starved: dict[tuple[str, str], list[Name]] = {}

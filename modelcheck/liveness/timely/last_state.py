@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
@@ -19,6 +20,7 @@ from oneleader.modelcheck.liveness.timely.deadlines import find_late_run
 from oneleader.modelcheck.liveness.timely.diagnosis import describe_stall, diagnose
 from oneleader.modelcheck.liveness.timely.explanation import explain_aftermath, resume_survivors
 from oneleader.modelcheck.liveness.timely.livelocks import describe_livelock, find_livelock
+from oneleader.modelcheck.liveness.timely.restarts import covers_restarts, try_restarts
 from oneleader.modelcheck.liveness.timely.trials import Trials
 from oneleader.modelcheck.liveness.timely.walks import read_state
 from oneleader.modelcheck.semantics.model import Model
@@ -36,7 +38,21 @@ def confirm_stall(trace: Trace, claim: Property, faults: LastingFaults) -> Viola
         raise InvalidCounterexampleError(f"`{claim.name}` is neither a `recovers` nor a `stays`")
     if trace.loop is not None or (trace.steps and trace.steps[-1].failure is not None):
         raise InvalidCounterexampleError("a trace with `stall` cannot end in a cycle or an error")
-    return _confirm(Trials(Cluster(trace.model), claim), trace, faults, counts_runs=True)
+    trials = Trials(Cluster(trace.model), claim)
+    return _confirm_restart(trials, trace) if faults.has_restart else _confirm(trials, trace, faults, counts_runs=True)
+
+
+def _confirm_restart(trials: Trials, trace: Trace) -> Violation:
+    name = trials.claim.name
+    if not covers_restarts(trials):
+        raise InvalidCounterexampleError(f"`{name}` says nothing about a process that is down for a while")
+    start = read_state(trials.cluster, trace.states[-1], may_lose=False)
+    violation, given_up = try_restarts(trials, start, math.inf, lambda: None)
+    if violation is not None:
+        return violation
+    if given_up:
+        raise UnverifiableCounterexampleError("a run with realistic timing has a runtime error, or is too long")
+    raise RefutedCounterexampleError(f"with realistic timing, no tested restart loses the condition of {name}")
 
 
 def _confirm(trials: Trials, trace: Trace, faults: LastingFaults, *, counts_runs: bool = False) -> Violation:

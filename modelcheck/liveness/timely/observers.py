@@ -80,6 +80,13 @@ class Leaders:
                 tokens[local] = get_leader_token(cluster.model, cluster.build_state(locals_), cluster.owners[local])
         return {(cluster.owners[local], token) for local in locals_ if (token := tokens[local]) is not None}
 
+    def list_processes(self, locals_: Sequence[int]) -> list[int]:
+        """Return the numbers of the leaders."""
+        try:
+            return [process for process, local in enumerate(locals_) if self._tokens[local] is not None]
+        except KeyError:
+            return sorted(self._cluster.numbers[name] for name, _ in self.find(locals_))
+
 
 def abstract_states(cluster: Cluster) -> Callable[[int], int]:
     """Return a function with the same result for local states that differ only in clocks and in large numbers.

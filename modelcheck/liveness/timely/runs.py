@@ -332,13 +332,15 @@ class DelayedRun(Run):
             self.in_flight += deliveries
             return
         for event in deliveries:
-            link = self.cluster.links[event]
-            is_remote = self._delays and link[0] != link[1]
-            arrival = self.now + (self.choose(self._delays) if is_remote else self._delay * (1 + self.random()) / 2)
+            link, arrival = self.cluster.links[event], self.now + self._draw_delay(event)
             if self._is_ordered:
                 arrival = self._last_arrivals[link] = max(arrival, self._last_arrivals.get(link, 0))
             self._sent_count += 1
             heapq.heappush(self._travelling, (arrival, self._sent_count, event))
+
+    def _draw_delay(self, event: int) -> float:
+        is_remote = self._delays and self.cluster.links[event][0] != self.cluster.links[event][1]
+        return self.choose(self._delays) if is_remote else self._delay * (1 + self.random()) / 2
 
     def _land(self) -> None:
         arrival, _, event = heapq.heappop(self._travelling)

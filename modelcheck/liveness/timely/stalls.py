@@ -15,8 +15,10 @@ from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Aids, Need, merg
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.liveness.timely.cluster import Cluster
 from oneleader.modelcheck.liveness.timely.diagnosis import UNTIMELY, Diagnosis, describe_stall, diagnose
+from oneleader.modelcheck.liveness.timely.disturbances import count_needless_elections
 from oneleader.modelcheck.liveness.timely.last_state import confirm_briefly
 from oneleader.modelcheck.liveness.timely.observers import abstract_states
+from oneleader.modelcheck.liveness.timely.restarts import covers_restarts, find_harmful_restart
 from oneleader.modelcheck.liveness.timely.runs import SEED, Start
 from oneleader.modelcheck.liveness.timely.survey import Sample, Survey
 from oneleader.modelcheck.liveness.timely.trials import BRIEF, Trials
@@ -47,8 +49,8 @@ def find_stalls(
     """Test some properties of a model whose initial state is valid. A dead end ends the test of all of them.
 
     The test takes at least `steps` steps, and more as long as its walks find new kinds of local state. The outages
-    of each `recovers` without a stall follow. The `excused` properties already have a run to a stall that an input
-    ends.
+    of each `recovers` without a stall follow, and then the disturbances. The `excused` properties already have a run
+    to a stall that an input ends.
     """
     cluster, rng, initial = Cluster(model), Random(seed), get_initial_state(model)
     tests = [_Test(Trials(cluster, claim), check_stop) for claim in claims]
@@ -88,6 +90,12 @@ def find_stalls(
             survey.measure_samples(test.samples, share)
             survey.break_links()
             results[number] = survey.conclude()
+    for number, test in enumerate(tests):
+        if test.trace is None and covers_restarts(test.trials):
+            trace, given_up = find_harmful_restart(test.trials, steps, check_stop)
+            results[number] = replace(results[number], trace=trace, given_up=test.given_up + given_up)
+    if not any(result.fails_strictly for result in results):
+        results[0] = replace(results[0], disturbances=count_needless_elections(cluster, steps, check_stop, seed))
     return results
 
 

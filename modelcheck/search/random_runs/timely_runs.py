@@ -13,9 +13,16 @@ from itertools import islice
 
 from oneleader.modelcheck.base.outcome import Outcome, SamplingInfo, Status
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.liveness.check import has_deadline, is_timely_property, list_timely_properties
+from oneleader.modelcheck.liveness.check import (
+    has_deadline,
+    is_timely_property,
+    list_timely_properties,
+    liveness_properties,
+)
 from oneleader.modelcheck.liveness.results import TimelyResult
+from oneleader.modelcheck.liveness.timely.cluster import Cluster
 from oneleader.modelcheck.liveness.timely.deadlines import find_missed_deadline
+from oneleader.modelcheck.liveness.timely.disturbances import count_needless_elections
 from oneleader.modelcheck.liveness.timely.explanation import explain_aftermath
 from oneleader.modelcheck.liveness.timely.runs import SEED
 from oneleader.modelcheck.liveness.timely.stalls import find_stalls, move_run
@@ -101,6 +108,8 @@ def measure_deadline(
         return times, None
     result, times = find_missed_deadline(model, claim, steps, run.check, seed)
     if not result.is_violated:
+        if _is_first_deadline(model, claim):
+            times = replace(times, disturbances=count_needless_elections(Cluster(model), steps, run.check, seed))
         remember(key, times, run, shared)
         return times, None
     outcome = _summarize(replace(times, start_states=result.start_states), seed)
@@ -109,6 +118,12 @@ def measure_deadline(
     symmetry = "off: not used by the simulation"
     violated = Exploration(model, "python", 1, False, symmetry, (), outcome, answer, reason, properties, result.trace)
     return times, replace(violated, liveness=(result,))
+
+
+def _is_first_deadline(model: Model, claim: Property) -> bool:
+    """Return whether the needless elections are counted with this deadline, because no other test does so."""
+    claims = [other for other in liveness_properties(model) if is_timely_property(other)]
+    return all(map(has_deadline, claims)) and claims[:1] == [claim]
 
 
 def _recall_or_test(

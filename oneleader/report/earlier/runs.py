@@ -13,6 +13,8 @@ from oneleader.report.phrases import describe_count
 
 TITLE = "the length of the counterexample"
 OUTAGES_TITLE = "the measured recovery times"
+ELECTIONS_TITLE = "the counts of needless elections"
+ELECTION_KINDS = ("claim.needless_elections", "claim.needless_election")
 FIGURE = re.compile(r"[\w.,]+( m?s)?")
 """A number, a duration or the name of a timer."""
 TIME = re.compile(r"([0-9][0-9,]*(?:\.[0-9]+)?) (m?s)")
@@ -24,8 +26,13 @@ def adopt_runs(computed: Report, stored: Report) -> tuple[Report, tuple[str, ...
     """Return the computed report with the figures of the stored one's runs, and the titles of those that differed."""
     with_lengths = _adopt_run_lengths(computed, stored)
     with_outages = _adopt_outages(with_lengths, stored)
-    changes = ((TITLE, with_lengths != computed), (OUTAGES_TITLE, with_outages != with_lengths))
-    return with_outages, tuple(title for title, differs in changes if differs)
+    with_counts = _adopt_needless_elections(with_outages, stored)
+    changes = (
+        (TITLE, with_lengths != computed),
+        (OUTAGES_TITLE, with_outages != with_lengths),
+        (ELECTIONS_TITLE, with_counts != with_outages),
+    )
+    return with_counts, tuple(title for title, differs in changes if differs)
 
 
 def _adopt_run_lengths(computed: Report, stored: Report) -> Report:
@@ -63,6 +70,32 @@ def _adopt_outages(computed: Report, stored: Report) -> Report:
         is_near = has_other_network or own / SPREAD <= typical <= own * SPREAD
         is_plausible = is_near and 0 <= typical <= _read_seconds(figures["longest"])
         return replace(statement, values=statement.values | figures) if is_plain and is_plausible else statement
+
+    return map_statements(computed, adopt)
+
+
+def _adopt_needless_elections(computed: Report, stored: Report) -> Report:
+    """Return the computed report with the stored counts, if they agree on which disturbances depose a leader."""
+
+    def is_count(part: Statement) -> bool:
+        numbers = (part.values.get(key, 0) for key in ("deposed", "runs"))
+        return part.kind.startswith("disturbance.") and all(type(number) is int for number in numbers)
+
+    def summarize(statement: Statement) -> object:
+        if statement.kind == "claim.needless_election":
+            return statement.values.get("occasion"), re.sub("[0-9]+", "0", str(statement.values.get("steps")))
+        parts = list_statements(statement.values.get("counts"))
+        shares = [(p.values.get("occasion"), bool(p.values.get("deposed"))) for p in parts if "occasion" in p.values]
+        counts = statement.values.get("counts")
+        is_plain = isinstance(counts, tuple) and all(map(get_kind, counts)) and all(map(is_count, parts))
+        return statement.values.get("sizes"), shares, is_plain
+
+    stated = [part for part in list_statements(stored.claims) if part.kind in ELECTION_KINDS]
+
+    def adopt(statement: Statement) -> Statement:
+        if statement.kind not in ELECTION_KINDS:
+            return statement
+        return next((old for old in stated if summarize(old) == summarize(statement)), statement)
 
     return map_statements(computed, adopt)
 

@@ -27,6 +27,7 @@ from oneleader.report.wording import Wording
 from oneleader.spec.protocol import Check, Protocol, Row
 
 TIMELY_FINDING = "not_claimed.real_timers"
+NEEDLESS_ELECTIONS = "claim.needless_elections"
 
 
 @dataclass(frozen=True)
@@ -85,6 +86,8 @@ class StatedScope(Scope):
             dropped += [result.trace for result in timely if result.is_stall and result.trace is not None]
         if "claim.outages" not in self.wording.phrases:
             timely = [replace(result, times=None) for result in timely]
+        if NEEDLESS_ELECTIONS not in self.wording.phrases:
+            timely = [replace(result, disturbances=()) for result in timely]
         further = tuple(refuted for refuted in evidence.further if refuted.trace not in dropped)
         return restrict_evidence(self.stored, replace(evidence, timely=tuple(timely), further=further))
 
@@ -92,6 +95,8 @@ class StatedScope(Scope):
         """Return whether the report has to agree with the result of a test with realistic timing."""
         if TIMELY_FINDING not in self.wording.phrases:
             return False
+        if result.needs_restart and NEEDLESS_ELECTIONS not in self.wording.phrases:
+            return False  # The author's `stays` said nothing about the time for which a process is down.
         if "claim.outages" in self.wording.phrases or result.is_certain:
             return True
         # An author who measured no outages took fewer runs, and may have missed what only some runs show.

@@ -88,6 +88,8 @@ def _build_aftermath(last: Frame, lasting: LastingFaults, reasons: tuple[str, ..
     faults = [f"{name} is down" for name in down]
     faults += [f"every message from {sender} to {receiver} is lost" for sender, receiver in lasting.cut]
     repeating = tuple(dropwhile(lambda reason: not reason.endswith(":"), reasons))
+    if lasting.has_restart:
+        faults, repeating = ["a process outside the quorum is down for a while and restarts"], reasons
     return structs.replace(
         last,
         kind=AFTERMATH,

@@ -1,10 +1,15 @@
 """`check`, `replay` and `report` with failover times, deadlines in untimed specs, and stalls that an input ends."""
 
 import json
+import re
 
 import pytest
+from msgspec.structs import replace
 
 from oneleader.modelcheck.base import budgets
+from oneleader.report.earlier.runs import adopt_runs
+from oneleader.report.earlier.wordings import list_statements, map_statements
+from oneleader.report.verify import parse_report
 from tests.cli.checking.diff_support import valid
 from tests.compiler import needs_compiler
 from tests.golden import assert_golden
@@ -94,6 +99,43 @@ def test_report_has_the_times_as_a_tested_claim_and_verifies(tmp_path):
     assert run(tmp_path, "report", text, "--out", "report.html").returncode == 0
     assert '"kind":"outage.waiting"' in (tmp_path / "report.html").read_text().replace('": "', '":"')
     assert run_cli("report", "--check", "report.html", cwd=tmp_path).returncode == 0
+
+
+DEAD_NOMINEE = (ROOT / "bench/specs/liveness_bugs/later_outages/dead_nominee.elect").read_text()
+
+
+@pytest.mark.parametrize("removed", ["failover_in_time ", "failover with"], ids=["plain goal", "only a deadline"])
+def test_needless_election_is_counted_and_changes_no_exit_status(tmp_path, removed):
+    status, verdict = check(tmp_path, re.sub(f"recovers {removed}.*\n(    .*\n)*", "", DEAD_NOMINEE))
+    deposing = [item for item in verdict["needless_elections"] if item["deposed"]]
+    assert (status, {item["disturbance"] for item in deposing}) == (0, {"late_messages"})
+    assert all(("explanation" in item) == (item in deposing) for item in verdict["needless_elections"])
+
+
+def test_needless_election_matches_golden(tmp_path):
+    output = run(tmp_path, "check", DEAD_NOMINEE).stdout
+    section = output[output.index("Stability:") : output.index("Not covered:")]
+    assert_golden(ROOT / "tests/cli/golden/needless_election.txt", section)
+
+
+def test_report_has_the_needless_election_and_verifies(tmp_path):
+    run(tmp_path, "report", DEAD_NOMINEE, "--out", "report.html")
+    report = parse_report((tmp_path / "report.html").read_text()).report
+    (example,) = (part for part in list_statements(report.claims) if part.kind == "claim.needless_election")
+    assert example.values["occasion"].kind == "disturbance.late_messages"
+    assert run_cli("report", "--check", "report.html", cwd=tmp_path).returncode == 0
+
+    def change(kind, **values):
+        def convert(part):
+            return replace(part, values=part.values | values) if part.kind == kind else part
+
+        return map_statements(report, convert)
+
+    # Another release may take other runs, but cannot hide the election or put its own words into the claim.
+    more_runs = change("disturbance.share", runs=999)
+    assert adopt_runs(report, more_runs)[0] == more_runs
+    for forged in (change("disturbance.share", deposed=0), change("claim.needless_election", steps="All is well")):
+        assert adopt_runs(report, forged)[0] == report
 
 
 # A worker gets the lock only while no other one has a claim, so two running workers can block each other.

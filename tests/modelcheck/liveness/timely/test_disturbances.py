@@ -1,0 +1,117 @@
+"""The disturbances of a settled cluster tell a bug from its fix, and refute the properties that cover them."""
+
+import json
+
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.liveness.errors import RefutedCounterexampleError
+from oneleader.modelcheck.liveness.results import Disturbance
+from oneleader.modelcheck.liveness.timely.cluster import Cluster, UndecidedRunError
+from oneleader.modelcheck.liveness.timely.disturbances import Experiment, count_needless_elections
+from oneleader.modelcheck.liveness.timely.last_state import confirm_stall
+from oneleader.modelcheck.liveness.timely.restarts import covers_restarts, find_harmful_restart
+from oneleader.modelcheck.liveness.timely.stalls import find_stalls
+from oneleader.modelcheck.liveness.timely.trials import Trials
+from oneleader.modelcheck.liveness.timely.walks import repeat_steps
+from oneleader.modelcheck.replay.run import replay
+from oneleader.modelcheck.replay.trace_file import read_trace
+from oneleader.modelcheck.replay.trace_writer import write_trace
+from tests.modelcheck.liveness.specs import RAFT, claim_of, model
+from tests.paths import ROOT
+
+pytestmark = pytest.mark.slow
+
+BUGS = ROOT / "bench/specs/liveness_bugs"
+RETURNING, RETURNING_FIX, NOMINEE, NOMINEE_FIX = (
+    (BUGS / f"{name}.elect").read_text()
+    for bug in ("returning_follower", "dead_nominee")
+    for name in (f"later_outages/{bug}", f"fixes/{bug}_fix")
+)
+HASTY_VOTER = RAFT.replace("to candidate\n        reset election\n", "to candidate\n")
+NODES, WORKERS = "3 nodes, term <= 2", "2 workers, 1 coordinator, round <= 3"
+STEPS = 20_000
+
+
+def count(text, sizes=NODES):
+    counts = count_needless_elections(Cluster(model(text, sizes)), STEPS, lambda: None, 1)
+    return {item.disturbance: item for item in counts}
+
+
+def require(text, without="cut"):
+    return f"{text}\nstays calm with a quorum within 20 ms without {without}: role == leader\n"
+
+
+def prepare(text, sizes=NODES):
+    of = model(text, sizes)
+    return Trials(Cluster(of), claim_of(of, "calm"))
+
+
+@pytest.mark.parametrize(
+    ("bug", "fix", "sizes", "disturbance", "cause"),
+    [
+        (RETURNING, RETURNING_FIX, NODES, Disturbance.RETURNING_FOLLOWER, "silent {} -> {node"),
+        (NOMINEE, NOMINEE_FIX, WORKERS, Disturbance.LATE_MESSAGES, "nominee worker"),
+        (HASTY_VOTER, RAFT, NODES, Disturbance.SLOW_FAILOVER, "nothing has reset that timer"),
+    ],
+    ids=["returning follower", "late messages", "slow failover"],
+)
+def test_disturbance_tells_a_bug_from_its_fix(bug, fix, sizes, disturbance, cause):
+    found, fixed = count(bug, sizes)[disturbance], count(fix, sizes)
+    assert 0 < found.deposed <= found.runs
+    assert any(cause in line for line in found.example)
+    assert set(fixed) == set(Disturbance)
+    assert all(item.runs and not (item.deposed or item.given_up or item.example) for item in fixed.values())
+
+
+def test_leader_without_a_quorum_is_not_counted():
+    assert Disturbance.RETURNING_FOLLOWER not in count(RAFT, "2 nodes, term <= 2")
+
+
+def test_follower_returns_only_if_the_spec_has_that_fault():
+    assert Disturbance.RETURNING_FOLLOWER not in count(RETURNING.replace("faults: restart\n", ""))
+
+
+def test_leader_that_resigns_by_itself_gets_no_count():
+    assert not count(RAFT.replace("if quorum(answered):", "if false:"))
+
+
+def test_run_without_a_result_is_counted(monkeypatch):
+    def give_up(*_):
+        raise UndecidedRunError
+
+    monkeypatch.setattr(Experiment, "delay_old_leader", give_up)
+    late = count(RAFT)[Disturbance.LATE_MESSAGES]
+    assert late.given_up
+    assert not late.runs
+
+
+@pytest.mark.parametrize("nodes", [3, 5])
+def test_restart_refutes_a_stays_without_cut(nodes):
+    sizes = f"{nodes} nodes, term <= 2"
+    for text, is_refuted in ((RETURNING, True), (RETURNING_FIX, False)):
+        of = model(require(text), sizes)
+        (result,) = find_stalls(of, [claim_of(of, "calm")], 2_000, lambda: None)
+        assert (result.fails_strictly, result.needs_restart) == (is_refuted, is_refuted)
+
+
+def test_stays_covers_only_the_faults_that_it_allows():
+    assert covers_restarts(prepare(require(RETURNING)))
+    assert not covers_restarts(prepare(require(RETURNING, "cut, crash")))
+    assert not covers_restarts(prepare(require(RETURNING.replace("faults: restart\n", ""))))
+
+
+def test_member_of_every_quorum_does_not_restart():
+    assert find_harmful_restart(prepare(require(RETURNING), "2 nodes, term <= 2"), STEPS, lambda: None) == (None, 0)
+
+
+def test_saved_run_fails_again_until_the_bug_is_fixed():
+    trace, _ = find_harmful_restart(prepare(require(RETURNING)), STEPS, lambda: None)
+    saved = write_trace(trace)
+    assert json.loads(saved)["stall"] == {"down": [], "cut": [], "restart": True}
+    again = replay(read_trace(saved, api.parse(require(RETURNING))))
+    assert (again.violation, again.violation.aftermath) == (trace.violation, trace.violation.aftermath)
+    fixed = model(require(RETURNING_FIX), NODES)
+    steps = repeat_steps(fixed, [item.step for item in trace.steps])
+    with pytest.raises(RefutedCounterexampleError):
+        confirm_stall(steps, claim_of(fixed, "calm"), trace.violation.lasting)
