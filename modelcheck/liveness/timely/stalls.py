@@ -94,7 +94,7 @@ def find_stalls(
         if test.trace is None and covers_restarts(test.trials):
             trace, given_up = find_harmful_restart(test.trials, steps, check_stop)
             results[number] = replace(results[number], trace=trace, given_up=test.given_up + given_up)
-    if not any(result.fails_strictly for result in results):
+    if results and not any(result.fails_strictly for result in results):
         results[0] = replace(results[0], disturbances=count_needless_elections(cluster, steps, check_stop, seed))
     return results
 
