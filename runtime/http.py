@@ -123,8 +123,8 @@ def _check_health(node: Node) -> Answer:
     """Answer the liveness probe. A follower is as healthy as a leader.
 
     Problems that a restart would not fix are reported, but with status 200. These are a hanging disk, waiting to
-    rejoin or for restored data, a dispute about the members, a missing control file, and an application that keeps
-    doing a leader's work after losing leadership.
+    rejoin or for restored data, a dispute about the members, a missing control file, a rest after failed work, and an
+    application that keeps doing a leader's work after losing leadership.
     """
     if (failure := node.explain_failure()) is not None:
         is_benign = node.replica.is_suspended or not node.withdrawal.needs_restart

@@ -56,13 +56,13 @@ class FastFailover:
         """Record that `timer` waits for no peer."""
         self._awaited.pop(timer, None)
 
-    def handle_death(self, peer: Name, now: float) -> int:
+    def handle_death(self, peer: Name, now: float, *, goes_first: bool = False) -> int:
         """Hasten the timers that wait for `peer`, which has died, and return their number."""
         timers = [timer for timer, awaited in self._awaited.items() if awaited == peer]
         for timer in timers:
             fraction = STAGGER_FRACTION if self._writes_disk(timer) else PREVOTE_STAGGER_FRACTION
             stagger = self._process.timers[timer].shortest * fraction
-            self._timers.hasten(timer, now + stagger * self._rank_after(peer, self._me))
+            self._timers.hasten(timer, now if goes_first else now + stagger * self._rank_after(peer, self._me))
         return len(timers)
 
     def handle_ignored_message(self, timer: str, sender: Name, now: float) -> None:

@@ -27,6 +27,8 @@ class Cause(Enum):
     """The application's work ended with an exception."""
     RETURN = auto()
     """The work of a service returned at once."""
+    REST = auto()
+    """The work keeps failing, and another node leads (see `rest`)."""
     DISPUTE = auto()
     """A member refuses the node (see `cluster.disputes`)."""
     OVERDUE = auto()
@@ -60,7 +62,7 @@ class Withdrawal:
     @property
     def needs_restart(self) -> bool:
         """Whether any cause should fail a liveness probe. An overdue block may still be finishing its work."""
-        return bool(self._reasons.keys() - {Cause.RETURN, Cause.OVERDUE, Cause.NO_CONTROL_FILE})
+        return bool(self._reasons.keys() - {Cause.RETURN, Cause.REST, Cause.OVERDUE, Cause.NO_CONTROL_FILE})
 
     def begin(self, cause: Cause, reason: str) -> None:
         """Withdraw, and log the reason if that lasts. A later reason for the same cause replaces the earlier one."""

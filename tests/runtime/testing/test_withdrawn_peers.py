@@ -1,0 +1,181 @@
+"""A node that has withdrawn, or that may not lead, does not disturb the others."""
+
+import pytest
+
+from oneleader.runtime.leadership import withdrawal_notes
+from oneleader.spec.recipe import apply_diff
+from tests.recipes.recipes_support import edit_production
+from tests.runtime.testing.edited_support import run_scene
+
+pytestmark = pytest.mark.slow
+
+PRODUCTION, WITNESS = edit_production(), edit_production("witness")
+EAGER = apply_diff(
+    PRODUCTION,
+    """\
+ process node:
++    given favourite: bool
+@@
+ network: loss, duplication, reordering
++message claim(term: nat)
+@@
+     send heartbeat_ack(term) to sender
++    if favourite:
++        send claim(term) to sender
++
++on claim(t) from peer if role == leader and t == term:
++    send take_over(term) to peer
++    become_follower(term)
+""",
+)
+"""The favourite asks for the leadership all the time, and cannot know that it has withdrawn."""
+INFORMED = apply_diff(
+    EAGER,
+    """\
+ process node:
++    withdrawn: bool = false
+@@
+-    if favourite:
++    if favourite and not withdrawn:
+@@
++input withdraw(is_withdrawn: bool):
++    withdrawn := is_withdrawn
++
+ on newer(t) from peer if t > term:
+""",
+)
+
+
+def single_out(constant, name):
+    return {"given": {constant: {other: other == name for other in ("node1", "node2", "node3")}}}
+
+
+FAVOURITE = single_out("favourite", "node1")
+
+
+def test_healthy_quorum_keeps_its_leader_until_the_favourite_returns():
+    async def scenario(scene):
+        scene.withdraw("node1")
+        assert await scene.watch(0.2) == ["node2"]
+        assert await scene.watch(6) == []
+        scene.readmit("node1")
+        assert await scene.watch(1) == ["node1"]
+
+    run_scene(EAGER, scenario, FAVOURITE)
+
+
+def test_restarted_peer_learns_of_the_withdrawal_at_once(monkeypatch):
+    monkeypatch.setattr(withdrawal_notes, "REPEAT_SECONDS", 1000)
+
+    async def scenario(scene):
+        scene.withdraw("node1")
+        await scene.cluster.restart("node3")
+        await scene.watch(1)
+        assert scene.node("node1").settings.me in scene.node("node3").replica.withdrawn_peers
+
+    run_scene(PRODUCTION, scenario)
+
+
+@pytest.mark.parametrize("heartbeat", ["60 ms", "100 ms"])
+@pytest.mark.parametrize("fault", ["crash", "pause", "isolate"])
+def test_withdrawn_node_keeps_the_lease_alive_when_it_is_needed(fault, heartbeat):
+    async def scenario(scene):
+        scene.withdraw("node3")
+        await scene.watch(1)
+        await getattr(scene.cluster, fault)("node2")
+        assert await scene.watch(3) == []
+        assert scene.find_leader() == "node1"
+
+    run_scene(PRODUCTION, scenario, {"timers": {"heartbeat": heartbeat}})
+
+
+@pytest.mark.parametrize("fault", ["crash", "pause"])
+def test_withdrawn_node_votes_when_it_is_needed(fault):
+    async def scenario(scene):
+        scene.withdraw("node3")
+        await scene.watch(1)
+        await getattr(scene.cluster, fault)("node1")
+        assert await scene.watch(2) == ["node2"]
+
+    run_scene(PRODUCTION, scenario)
+
+
+def test_leader_does_not_choose_a_withdrawn_successor():
+    async def scenario(scene):
+        scene.withdraw("node2")
+        await scene.watch(0.01)
+        scene.node("node1").resign()
+        assert await scene.watch(0.1) == ["node3"]
+
+    run_scene(PRODUCTION, scenario)
+
+
+def test_spec_that_is_told_keeps_a_leader_that_needs_the_withdrawn_node():
+    async def scenario(scene):
+        scene.withdraw("node1")
+        assert await scene.watch(1) == ["node2"]
+        await scene.cluster.crash("node3")
+        assert await scene.watch(3) == []
+        assert scene.find_leader() == "node2"
+        scene.readmit("node1")
+        assert await scene.watch(1) == ["node1"]
+
+    run_scene(INFORMED, scenario, FAVOURITE)
+
+
+def test_spec_is_told_again_after_it_has_lost_its_volatile_state():
+    async def scenario(scene):
+        scene.withdraw("node2")
+        await scene.watch(0.1)
+        node = scene.node("node2")
+        node.run(node.replica.restart)
+        assert node.replica.state.withdrawn
+
+    run_scene(INFORMED, scenario, FAVOURITE)
+
+
+def test_stored_withdrawal_does_not_outlast_a_restart():
+    async def scenario(scene):
+        await scene.elections["node2"].inputs("withdraw", True)
+        await scene.cluster.restart("node2")
+        await scene.watch(0.1)
+        assert not scene.node("node2").replica.state.withdrawn
+
+    run_scene(INFORMED.replace("    withdrawn: bool", "    durable withdrawn: bool"), scenario, FAVOURITE)
+
+
+def test_input_with_another_signature_is_not_called():
+    async def scenario(scene):
+        scene.withdraw("node2")
+        await scene.watch(0.1)
+        assert not scene.node("node2").replica.state.withdrawn
+
+    text = INFORMED.replace("withdraw(is_withdrawn: bool)", "withdraw()").replace(":= is_withdrawn", ":= true")
+    run_scene(text, scenario, FAVOURITE)
+
+
+@pytest.mark.parametrize("withdraws", [False, True])
+def test_handover_to_a_witness_does_not_wait_for_a_timeout(withdraws):
+    async def scenario(scene):
+        if withdraws:
+            scene.withdraw("node1")
+        else:
+            await scene.node("node1").transfer()
+        assert await scene.watch(0.15) == ["node3"]
+
+    run_scene(WITNESS, scenario, single_out("witness", "node2"))
+
+
+def test_stuck_nodes_do_not_wait_for_a_witness_but_give_way_to_a_recovered_peer():
+    async def scenario(scene):
+        for election in scene.elections.values():
+            election.report_progress(within=1)
+        await scene.watch(12)
+        stuck = scene.find_leader()
+        assert stuck is not None
+        assert await scene.watch(10) == []
+        (other,) = {"node1", "node2"} - {stuck}
+        scene.elections[other].report_progress(within=1000)
+        assert await scene.watch(2) == [other]
+
+    run_scene(WITNESS, scenario, single_out("witness", "node3"))
