@@ -16,7 +16,9 @@ from oneleader.spec.immutable import immutable
 BASE_SPEC = "production"
 HUNK_SEPARATOR = "@@\n"
 CONFLICTS = {
+    ("full_disk", "preferred"): "both change the guard of `on take_over`",
     ("full_disk", "witness"): "both change the guard of `on take_over`",
+    ("preferred", "witness"): "both change the guard of `on take_over`",
     ("rejections", "up_to_date"): "both change how a node answers `request_vote`",
     ("up_to_date", "zones"): "both change the sizes in `check quick`",
     ("weights", "zones"): "both define `quorum`",
@@ -26,7 +28,11 @@ WARNINGS = {
         f"{voter} together with application data can leave a majority without a leader: if it has newer data than "
         "the other survivor, it refuses its vote and cannot lead itself"
     )
-    for pair, voter in ((("up_to_date", "witness"), "a witness"), (("full_disk", "up_to_date"), "a benched node"))
+    for pair, voter in (
+        (("up_to_date", "witness"), "a witness"),
+        (("full_disk", "up_to_date"), "a benched node"),
+        (("preferred", "up_to_date"), "a benched node"),
+    )
 }
 
 

@@ -13,7 +13,7 @@ from tests.support.waiting import eventually
 pytestmark = pytest.mark.slow
 
 WARNINGS = {"action": "actions = ", "up_to_date": "confirm-restored"}
-UPGRADE_WARNINGS = {**WARNINGS, "full_disk": "`disk_used`"}
+UPGRADE_WARNINGS = {**WARNINGS, "full_disk": "`disk_used`", "preferred": "`bench`"}
 
 
 def run_step(directory, *arguments):
