@@ -86,6 +86,13 @@ RUNS = {
     "nodes.handover": TinyRun("--trials 1", saves=False, expected_output="acts as the leader"),
     "nodes.inputs": TinyRun("--seconds 1 --trials 1 --sync-ms 1", has_goals=True, saves=False, expected_output="Ratio"),
     "nodes.locks": TinyRun("--rounds 1 --operations 2 --locks 2", {"HOLD_SECONDS": 0.1}, has_goals=True),
+    "nodes.preferred": TinyRun(
+        "--trials 1 --failing-seconds 1",
+        {"FREEZES": 1, "STEADY_SECONDS": 0.5},
+        has_goals=True,
+        saves=False,
+        expected_output="Changes of leader",
+    ),
     "nodes.register": TinyRun("--nodes 3 --writes 5 --runs 1", has_goals=True),
     "nodes.register_faults": TinyRun("--faults 1", saves=False, expected_output="Linearizable"),
     "nodes.slow_disks": TinyRun("--trials 1 --sync-ms 1 --without-etcd", expected_output="oneleader"),
