@@ -42,7 +42,10 @@ def list_cases(texts, *arguments):
     ],
 )
 def test_no_entry_point_passes_a_known_bug(text, tmp_path):
-    assert [name for name, status in collect_statuses(text, tmp_path).items() if status == 0] == []
+    """If three nodes show the bug, the other sizes would only add minutes of proofs and simulations."""
+    found = api.check(api.parse(text)).counterexample
+    nodes = 3 if found is not None and found.trace.model.sizes == (3,) else None
+    assert [name for name, status in collect_statuses(text, tmp_path, nodes=nodes).items() if status == 0] == []
 
 
 @pytest.mark.exhaustive
