@@ -42,15 +42,20 @@ class WithdrawnPeers:
         """When this process first wrote to each peer after it last heard from it."""
         self._followed: Name | None = None
         """The leader that this process follows. If that withdraws, it still has to be able to hand over."""
+        self._needed_until = -math.inf
         self._timeouts = 0
         """The election timeouts since this process last led or followed."""
 
     def __contains__(self, peer: Name) -> bool:
-        return self._world.loop.time() < self._withdrawn_until.get(peer, -math.inf)
+        return peer in self._withdrawn_until and self._world.loop.time() < self._withdrawn_until[peer]
 
     def record_withdrawal(self, peer: Name, seconds: float) -> None:
         """Count `peer` as withdrawn for the next `seconds`, and no longer."""
         self._withdrawn_until[peer] = self._world.loop.time() + seconds
+
+    def record_need(self, seconds: float) -> None:
+        """Lose no message for the next `seconds`, because a step needs more than the present quorum."""
+        self._needed_until = self._world.loop.time() + seconds
 
     def record_message(self, sender: Name) -> None:
         self._awaited_since.pop(sender, None)
@@ -71,7 +76,9 @@ class WithdrawnPeers:
     def should_lose(self, sender: Name, now: float) -> bool:
         """Return whether `sender` has withdrawn, and the connected peers that answer are a quorum without it."""
         reached = self._world.reached
-        if sender not in self or reached is None or sender == self._followed or self._timeouts // ATTEMPTS % 2:
+        if sender not in self or reached is None or sender == self._followed:
+            return False
+        if now < self._needed_until or self._timeouts // ATTEMPTS % 2:
             return False
         peers = (Name(self._process.kind, number) for number in reached())
         healthy = (peer for peer in peers if peer not in self and self._is_answering(peer, now))

@@ -3,6 +3,7 @@
 import pytest
 
 from oneleader.runtime.leadership import withdrawal_notes
+from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.recipe import apply_diff
 from tests.recipes.recipes_support import edit_production
 from tests.runtime.testing.edited_support import run_scene
@@ -44,6 +45,10 @@ INFORMED = apply_diff(
  on newer(t) from peer if t > term:
 """,
 )
+
+
+def read_builtin(name):
+    return list_builtin_specs()[name].read_text(encoding="utf-8")
 
 
 def single_out(constant, name):
@@ -110,6 +115,17 @@ def test_leader_does_not_choose_a_withdrawn_successor():
     run_scene(PRODUCTION, scenario)
 
 
+def test_healthy_member_can_be_removed_while_another_has_withdrawn():
+    async def scenario(scene):
+        scene.withdraw("node2")
+        await scene.watch(2)
+        node = scene.node("node1")
+        await node.drive(lambda: node.electorate.remove("node3"))
+        assert [str(member) for member in node.list_members()] == ["node1", "node2"]
+
+    run_scene(read_builtin("production_members"), scenario)
+
+
 def test_spec_that_is_told_keeps_a_leader_that_needs_the_withdrawn_node():
     async def scenario(scene):
         scene.withdraw("node1")
@@ -164,6 +180,21 @@ def test_handover_to_a_witness_does_not_wait_for_a_timeout(withdraws):
         assert await scene.watch(0.15) == ["node3"]
 
     run_scene(WITNESS, scenario, single_out("witness", "node2"))
+
+
+@pytest.mark.parametrize("withdraws", [False, True])
+def test_ignored_message_before_a_handover_is_no_refusal(withdraws):
+    """The leader of the register repeats `commit` with each heartbeat, which its followers ignore."""
+
+    async def scenario(scene):
+        if withdraws:
+            scene.withdraw("node1")
+        else:
+            await scene.node("node1").transfer()
+        assert await scene.watch(0.1) == ["node2"]
+        assert not any(scene.node(name).replica.counts.shortened_timers for name in scene.elections)
+
+    run_scene(read_builtin("production_register"), scenario)
 
 
 def test_stuck_nodes_do_not_wait_for_a_witness_but_give_way_to_a_recovered_peer():
