@@ -16,6 +16,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import tomllib
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 from functools import partial
@@ -63,7 +64,8 @@ async def run_node(config: Path) -> None:
     """Run a service whose work fails on the preferred node while the file `broken` exists."""
     folder = config.parents[1]
     sys.path.insert(0, str(folder.parent))
-    election = import_module(PACKAGE).AsyncElection(config)
+    settings = tomllib.loads(config.read_text(encoding="utf-8")) | {"bootstrap": "all"}
+    election = import_module(PACKAGE).AsyncElection(settings)
     me = str(election.settings.me)
 
     async def work(token: int) -> None:
