@@ -27,6 +27,8 @@ from oneleader.spec.protocol import Protocol
 NOT_ASKED = "not asked"
 PROVED = "proved"
 NOT_PROVED = "not proved"
+SCHEDULING_MARGIN = 0.1
+"""The seconds by which a busy machine may lengthen a pause without making the recommended timers unsuitable."""
 
 
 @immutable
@@ -119,6 +121,7 @@ class TimerAdvice:
         cluster: The title of the size or the placement.
         current: The measurement of the spec's timers. If there is none, `problem` gives the reason.
         recommended: The measurement of acceptable timers, which may be the spec's, or None if none were found.
+        lacks_margin: Whether the spec's timers fail only if the scheduler lengthens the pauses.
     """
 
     cluster: str
@@ -127,6 +130,7 @@ class TimerAdvice:
     current: Measurement | None = None
     recommended: Measurement | None = None
     problem: str = ""
+    lacks_margin: bool = False
 
 
 @immutable

@@ -9,6 +9,7 @@ import math
 import textwrap
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+from typing import NamedTuple
 
 from oneleader.modelcheck.fault_tolerance.scenarios import SURVIVED, ScenarioResult
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
@@ -42,59 +43,65 @@ ROOMY_EVIDENCE_WIDTH = 26
 """If the evidence has less room than this, the other columns move closer together."""
 MAX_EVIDENCE_LINES = 3
 TOLERATED = "tolerated"
+MORE = "Use --verbose for the methods, partitions, message counts and confidence intervals."
+
+
+class Row(NamedTuple):
+    """A row of the table. `cell` formats its figure for a column."""
+
+    title: str
+    cell: Callable[[Column], str]
+    evidence: str
 
 
 def format_tolerance(comparison: Comparison, table_width: int | None = None) -> Iterator[str]:
     """Yield the header and the rows that need no simulated election."""
+    header = Row(comparison.protocol.title, lambda column: column.title, "evidence")
+    return (_format_row(comparison, *row, table_width) for row in (header, *list_tolerance_rows(comparison)))
+
+
+def list_tolerance_rows(comparison: Comparison) -> Iterator[Row]:
     assumptions = comparison.assumptions
 
-    def format_row(title: str, cell: Callable[[Column], str], evidence: str) -> str:
-        return _format_row(comparison, title, cell, evidence, table_width)
-
-    def format_rows(title: str, cell: Callable[[Column], str], evidence: str, condition: str = "") -> Iterator[str]:
+    def list_rows(title: str, cell: Callable[[Column], str], evidence: str, condition: str = "") -> Iterator[Row]:
         """Yield a figure with and without inputs. The second comes first if the spec rules out their help."""
 
         def format_unaided(column: Column) -> str:
             return cell(column.unaided or column)
 
         if list_forbidden_inputs(comparison):
-            yield format_row(title, format_unaided, f"{evidence}, without inputs")
-            yield format_row("  with inputs", cell, condition or "if they are called after the failure")
+            yield Row(title, format_unaided, f"{evidence}, without inputs")
+            yield Row("  with inputs", cell, condition or "if they are called after the failure")
         else:
-            yield format_row(title, cell, ", ".join(filter(None, (evidence, condition))))
+            yield Row(title, cell, ", ".join(filter(None, (evidence, condition))))
             if list_input_needs(comparison):
-                yield format_row(WITHOUT_INPUTS, format_unaided, "if none is called after the failure")
+                yield Row(WITHOUT_INPUTS, format_unaided, "if none is called after the failure")
 
     tolerance = describe_tolerance_evidence(comparison), describe_condition(comparison)
     uptime = f"assuming {100 * assumptions.each:.10g} % node uptime"
-    yield format_row(comparison.protocol.title, lambda column: column.title, "evidence")
-    yield format_row("quorum", _format_quorum, "from the spec")
+    yield Row("quorum", _format_quorum, "from the spec")
     if len(kinds := comparison.protocol.kinds) == 1:
-        yield from format_rows(
+        yield from list_rows(
             "failures tolerated",
             lambda column: format_crashes(column.size.tolerance.largest, column.size.tolerance.is_exact),
             *tolerance,
         )
     for kind in kinds if len(kinds) > 1 else ():
         title = kind.name if kind.name in find_singleton_kinds(comparison.protocol) else f"{kind.name}s that can fail"
-        yield from format_rows(title, partial(_count_crashes, kind.name), *tolerance)
+        yield from list_rows(title, partial(_count_crashes, kind.name), *tolerance)
     if comparison.placements:
-        yield from format_rows("survives any zone loss", partial(_judge_zones, _describe_loss), *tolerance)
-        yield from format_rows("  or isolation", partial(_judge_zones, _describe_isolation), *tolerance)
+        yield from list_rows("survives any zone loss", partial(_judge_zones, _describe_loss), *tolerance)
+        yield from list_rows("  or isolation", partial(_judge_zones, _describe_isolation), *tolerance)
         uptime += f", {100 * comparison.placements[0].layout.uptime:.10g} % per zone"
     safety = describe_safety_evidence(comparison)
-    yield format_row("safety", lambda column: describe_safety(column.size), safety)
-    yield from format_rows("availability", lambda column: format_rough_availability(column.availability), uptime)
-    yield from format_rows(
-        "downtime per year", lambda column: format_downtime(column.availability), "without failovers"
-    )
+    yield Row("safety", lambda column: describe_safety(column.size), safety)
+    yield from list_rows("availability", lambda column: format_rough_availability(column.availability), uptime)
+    yield from list_rows("downtime per year", lambda column: format_downtime(column.availability), "without failovers")
     if comparison.placements:
-        yield format_row(
-            "write latency, mean", lambda column: _format_writes(column, min), "simulated, best leader zone"
-        )
-        yield format_row("", lambda column: _format_writes(column, max), "simulated, worst leader zone")
+        yield Row("write latency, mean", lambda column: _format_writes(column, min), "simulated, best leader zone")
+        yield Row("", lambda column: _format_writes(column, max), "simulated, worst leader zone")
     else:
-        yield format_row("write latency, mean", lambda column: _format_writes(column, min), "simulated")
+        yield Row("write latency, mean", lambda column: _format_writes(column, min), "simulated")
 
 
 def format_refusal(comparison: Comparison, width: int) -> Iterator[str]:
@@ -105,50 +112,57 @@ def format_refusal(comparison: Comparison, width: int) -> Iterator[str]:
         yield from ("", *wrap(f"{warning}.", width))
 
 
+def describe_recommendation(comparison: Comparison) -> str:
+    if is_refuted_by_trials(comparison):
+        return "No recommendation: some simulated elections found no leader. See the warnings below the table."
+    return recommend(comparison)
+
+
 def format_recommendation(comparison: Comparison, width: int) -> list[str]:
     """Return the lines that advise on the size, the placement and the timers."""
-    advice = recommend(comparison)
-    if is_refuted_by_trials(comparison):
-        advice = "No recommendation: some simulated elections found no leader. See the warnings below the table."
+    advice = describe_recommendation(comparison)
     timers = [] if comparison.timers is None else format_timer_advice(comparison.timers, width)
     return [*(wrap(advice, width) if advice else ()), *timers]
 
 
-def format_conclusion(comparison: Comparison, width: int, table_width: int | None = None) -> Iterator[str]:
-    """Yield the failover rows, the warnings and the notes."""
+def list_failover_rows(comparison: Comparison) -> Iterator[Row]:
     has_trials = any(column.elections for column in list_columns(comparison))
     # The advice above the table has a failover time too, which includes the pauses and can be for other timers.
     trials = comparison.assumptions.plan.trials
     method = f"{trials:,} trials" if comparison.timers is None else "current timers, no pauses"
-    yield _format_row(
-        comparison,
+    yield Row(
         "failover time, p50",
         lambda column: format_rough_time(column.elections.median.value) if column.elections else NOTHING,
         f"simulated, {method}" if has_trials else "not measured",
-        table_width,
     )
-    yield _format_row(
-        comparison,
+    yield Row(
         "failover time, p99",
         lambda column: _format_tail(column.elections) if column.elections else NOTHING,
         "95 % confidence interval" if has_trials else "not measured",
-        table_width,
     )
     if any(size.violated_in_trial for size in comparison.all_sizes):
-        yield _format_row(
-            comparison,
+        yield Row(
             "safety in trials",
             lambda column: "violated" if column.size.violated_in_trial else NOTHING,
             "simulated without bounds",
-            table_width,
         )
-    yield from format_runs(comparison, width)
+
+
+def list_remarks(comparison: Comparison, *further: str) -> list[str]:
+    """Return the paragraphs below the table. The last one ends with the `further` sentences."""
     paragraphs = [
         *(f"{warning}." for warning in list_warnings(comparison)),
         " ".join(_list_zone_notes(comparison)),
-        " ".join(_list_notes(comparison)),
+        " ".join((*_list_notes(comparison), *further)),
     ]
-    for paragraph in filter(None, paragraphs):
+    return list(filter(None, paragraphs))
+
+
+def format_conclusion(comparison: Comparison, width: int, table_width: int | None = None) -> Iterator[str]:
+    """Yield the failover rows, the warnings and the notes."""
+    yield from (_format_row(comparison, *row, table_width) for row in list_failover_rows(comparison))
+    yield from format_runs(comparison, width)
+    for paragraph in list_remarks(comparison, MORE):
         yield from ("", *wrap(paragraph, width))
 
 
@@ -263,7 +277,6 @@ def _list_notes(comparison: Comparison) -> Iterator[str]:
         could_prove = any(not size.has_safety_answer and size.proof == ProofStatus() for size in sizes)
         options = f"{'--prove, ' if could_prove else ''}--time, --memory or other --bounds"
         yield f"Some results are unknown: {'; '.join(sorted(reasons)[:3])}. Try {options}."
-    yield "Use --verbose for the methods, partitions, message counts and confidence intervals."
 
 
 def format_placements(comparison: Comparison, width: int) -> Iterator[str]:

@@ -4,30 +4,43 @@ from __future__ import annotations
 
 from oneleader.sizing.compare.as_table import wrap
 from oneleader.sizing.compare.number_format import format_rough_time
-from oneleader.sizing.compare.result import TimerAdvice
+from oneleader.sizing.compare.result import SCHEDULING_MARGIN, TimerAdvice
 from oneleader.sizing.trials.distributions import format_seconds
 from oneleader.sizing.trials.measurements import Measurement
 from oneleader.sizing.tune.report import describe_frequency, format_configuration
 
 
 def format_timer_advice(advice: TimerAdvice, width: int) -> list[str]:
+    return [*wrap(describe_timer_advice(advice), width), *(f"    {line}" for line in list_new_timers(advice))]
+
+
+def list_new_timers(advice: TimerAdvice) -> list[str]:
+    """Return the lines to add to the configuration, if the timers have to change."""
+    ground, recommended = advice.ground, advice.recommended
+    if ground is None or recommended is None or recommended.setting.own:
+        return []
+    return format_configuration(ground, recommended.setting)
+
+
+def describe_timer_advice(advice: TimerAdvice) -> str:
     current, recommended, pauses = advice.current, advice.recommended, advice.world.pauses
     cause = "round trips" if pauses is None else "pauses"
     if current is None or advice.ground is None:
-        return list(wrap(f"The timers were not checked against the {cause}: {advice.problem}.", width))
+        return f"The timers were not checked against the {cause}: {advice.problem}."
     subject = "The given timers" if advice.ground.timers else "The spec's timers"
     situation = f"{advice.cluster} with these round trips"
     if pauses is not None:
         situation = f"{advice.cluster} with pauses of {pauses.lasting} every {format_seconds(pauses.apart)}"
     if recommended is not None and recommended.setting.own:
-        return list(wrap(f"{subject} suit {situation} ({_describe_interruptions(recommended)}).", width))
-    verdict = f"{subject} do not suit {situation} ({_describe_interruptions(current)})."
+        return f"{subject} suit {situation} ({_describe_interruptions(recommended)})."
+    reason = _describe_interruptions(current)
+    if advice.lacks_margin:
+        reason = f"they leave less than {format_seconds(SCHEDULING_MARGIN)} for a busy machine"
+    verdict = f"{subject} do not suit {situation} ({reason})."
     if recommended is None:
-        return list(wrap(f"{verdict} No better ones were found. Try longer ones with `oneleader tune --start`.", width))
+        return f"{verdict} No better ones were found. Try longer ones with `oneleader tune --start`."
     failover = f"the median failover takes {format_rough_time(recommended.median.value)}"
-    table = format_configuration(advice.ground, recommended.setting)
-    sentence = f"{verdict} With the following timers, {failover} ({_describe_interruptions(recommended)}):"
-    return [*wrap(sentence, width), *(f"    {line}" for line in table)]
+    return f"{verdict} With the following timers, {failover} ({_describe_interruptions(recommended)}):"
 
 
 def _describe_interruptions(result: Measurement) -> str:

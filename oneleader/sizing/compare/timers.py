@@ -10,14 +10,15 @@ from oneleader.runtime.simulation.cluster import ImpossibleStepError, TwoLeaders
 from oneleader.sizing.compare.advice import list_choices
 from oneleader.sizing.compare.columns import Column, list_columns
 from oneleader.sizing.compare.request import Request
-from oneleader.sizing.compare.result import Comparison, TimerAdvice
+from oneleader.sizing.compare.result import SCHEDULING_MARGIN, Comparison, TimerAdvice
+from oneleader.sizing.trials.distributions import scale_distribution
 from oneleader.sizing.trials.lapses import estimate_lapse_rate
-from oneleader.sizing.trials.measurements import SECONDS_PER_DAY
+from oneleader.sizing.trials.measurements import SECONDS_PER_DAY, Measurement
 from oneleader.sizing.trials.pool import Workers, start_workers
 from oneleader.sizing.trials.probe import SweepParameters, build_sweep
 from oneleader.sizing.trials.settings import Setting, list_settings
 from oneleader.sizing.trials.timer_roles import TimerRolesError, count_electors, infer_timer_roles
-from oneleader.sizing.trials.world import World
+from oneleader.sizing.trials.world import Pauses, World
 from oneleader.sizing.tune.sweep import bound_interruption_rate, explore
 from oneleader.sizing.tune.validation import choose_and_validate, measure_again
 
@@ -89,12 +90,29 @@ def _measure(
     protocol, allowed = request.protocol, ALLOWED_INTERRUPTIONS_PER_DAY
     assert protocol.leader is not None
     run.report(f"{advice.cluster}: trying the timers")
-    current = measure_again(work, ground, own)
-    if not current.is_unstable and not current.limited and bound_interruption_rate(current) <= allowed:
+    current, strained = measure_again(work, ground, own), replace(ground, world=_add_margin(ground.world))
+    if _is_acceptable(current) and (strained == ground or _is_acceptable(measure_again(work, strained, own))):
         return replace(advice, current=current, recommended=current)
+    advice = replace(advice, current=current, lacks_margin=_is_acceptable(current))
     one_elector = count_electors(protocol, ground.roles, ground.sizes) == 1
-    settings = list_settings(ground.world, own, None, None, None, one_elector=one_elector)
-    results = explore(work, ground, settings, allowed, lambda _: run.report(f"{advice.cluster}: choosing timers"))
-    verdict = choose_and_validate(work, ground, results, allowed, ground.sizes[protocol.leader.kind], lambda _: None)
+    settings = list_settings(strained.world, own, None, None, None, one_elector=one_elector)
+    results = explore(work, strained, settings, allowed, lambda _: run.report(f"{advice.cluster}: choosing timers"))
+    verdict = choose_and_validate(work, strained, results, allowed, ground.sizes[protocol.leader.kind], lambda _: None)
     again = verdict.again  # `tune` accepts a few failovers without a leader, because it judges by the p99.
-    return replace(advice, current=current, recommended=None if again is None or again.limited else again)
+    if again is None or again.limited:
+        return advice
+    return replace(advice, recommended=again if strained == ground else measure_again(work, ground, again.setting))
+
+
+def _is_acceptable(result: Measurement) -> bool:
+    is_stable = not result.is_unstable and not result.limited
+    return is_stable and bound_interruption_rate(result) <= ALLOWED_INTERRUPTIONS_PER_DAY
+
+
+def _add_margin(world: World) -> World:
+    """Stretch the pauses so that the long ones gain `SCHEDULING_MARGIN`."""
+    if (pauses := world.pauses) is None or not (longest := pauses.lasting.quantile(0.99)):
+        return world
+    return replace(
+        world, pauses=Pauses(pauses.apart, scale_distribution(pauses.lasting, 1 + SCHEDULING_MARGIN / longest))
+    )

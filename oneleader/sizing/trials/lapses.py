@@ -2,7 +2,7 @@
 
 A heartbeat renews the lease, counted from when it was sent, as soon as a quorum has answered it. The lease lapses if
 no answer to a later heartbeat arrives before it ends, because messages are late or lost, or because a process pauses.
-Pauses of different processes may overlap or follow each other, but no process is taken to pause twice within one lease.
+Pauses of different processes may overlap or follow each other. A process may pause again as soon as it has resumed.
 The rate follows from the distributions of the environment, so it needs no sampling. Times are rounded up throughout.
 """
 
@@ -28,6 +28,8 @@ DELAY_STEPS = 256
 """The number of steps in which the delay of a heartbeat is raised to the length of the lease."""
 TAIL_LEVELS = (*(1 - step / 32 for step in range(30)), *(0.08 / 1.3**step for step in range(100)))
 """The tail probabilities at which a distribution is cut into discrete values."""
+LONGEST_SERIES = 12
+"""The number of pauses in a row that is taken to outlast any lease."""
 LONGEST_SECONDS = 86_400.0
 """The time that stands for the infinite end of a distribution in its mean."""
 
@@ -126,7 +128,8 @@ class _Leader:
     def estimate_rate(self) -> float:
         rate = self._miss_all(self.lease - self.heartbeat, self.place.everyone) / self.heartbeat
         if (pauses := self.world.pauses) is not None:
-            rate += (self._lapse_in_own_pause(pauses) + self._lapse_in_other_pauses(pauses)) / pauses.apart
+            chance = self._lapse_in_own_pause(pauses) + self._lapse_in_other_pauses(pauses)
+            rate += (chance + self._lapse_in_repeated_pauses(pauses)) / pauses.apart
         return rate
 
     def _miss_one(self, seconds: float, answers: _Answers) -> float:
@@ -178,15 +181,36 @@ class _Leader:
 
     def _lapse_in_other_pauses(self, pauses: Pauses) -> float:
         """Return the sum over the followers of the probability that one of its pauses causes a lapse."""
-        trip = 2 * JITTER_FACTOR * (self.world.delay.quantile(0.5) + self.place.farthest) + PROCESSING_SECONDS
-        needed = sum(self._miss_all(self.lease - self.heartbeat, others) for others in self.place.without_each)
-        return needed * self._end_after(pauses, self.lease - trip)
+        return self._count_needed_followers() * self._end_after(pauses, self.lease - self._trip)
 
-    def _end_after(self, pauses: Pauses, seconds: float) -> float:
-        """Return the probability that a pause ends more than `seconds` after the heartbeat before it."""
+    def _lapse_in_repeated_pauses(self, pauses: Pauses) -> float:
+        """Return a bound on the probability that a pause causes a lapse only together with the next ones.
+
+        The lease is not renewed between two pauses if the leader runs for less than a round trip, or if a follower has
+        no time to answer. A series can outlast the lease only if one of its pauses outlasts an equal share of it.
+        """
+        chance, alone = 0.0, self._end_after(pauses, self.lease - self._trip)
+        for processes, gap in ((1.0, self._trip), (self._count_needed_followers(), PROCESSING_SECONDS)):
+            again = -math.expm1(-gap / pauses.apart)
+            for count in range(2, LONGEST_SERIES + 1):
+                seconds = self.lease - self._trip - (count - 1) * gap
+                is_long = min(count * self._end_after(pauses, seconds, count), 1.0) if count < LONGEST_SERIES else 1.0
+                chance += processes * again ** (count - 1) * min(is_long, 1 - alone)
+        return chance
+
+    @property
+    def _trip(self) -> float:
+        return 2 * JITTER_FACTOR * (self.world.delay.quantile(0.5) + self.place.farthest) + PROCESSING_SECONDS
+
+    def _count_needed_followers(self) -> float:
+        """Return the sum over the followers of the probability that the others do not renew the lease."""
+        return sum(self._miss_all(self.lease - self.heartbeat, others) for others in self.place.without_each)
+
+    def _end_after(self, pauses: Pauses, seconds: float, repeats: int = 1) -> float:
+        """Return the probability that `repeats` times a pause ends more than `seconds` after the last heartbeat."""
         lengths = _tabulate_lengths(pauses.lasting)
         phases = (self.heartbeat * (number + 1) / PHASES for number in range(PHASES))
-        return sum(lengths.exceeds(seconds - phase) for phase in phases) / PHASES
+        return sum(lengths.exceeds((seconds - phase) / repeats) for phase in phases) / PHASES
 
 
 def _discretize(distribution: Distribution) -> list[tuple[float, float]]:

@@ -18,7 +18,7 @@ from oneleader.sizing.tune.sweep import is_acceptable
 from oneleader.sizing.tune.validation import SLOWDOWN_FACTOR, Verdict
 
 DAYS_PER_YEAR = 365.25
-UNITS = (("years", DAYS_PER_YEAR), ("days", 1.0), ("hours", 1 / 24), ("minutes", 1 / 1440), ("seconds", 1 / 86400))
+UNITS = (("days", 1.0), ("hours", 1 / 24), ("minutes", 1 / 1440), ("seconds", 1 / 86400))
 """Time units and their lengths in days."""
 TITLES = (
     "timeout / heartbeat",
@@ -143,15 +143,18 @@ def describe_rate(result: Measurement) -> str:
 
 
 def describe_frequency(per_day: float) -> str:
-    """Describe a daily rate as the time between two events."""
+    """Describe a daily rate as the time between two events.
+
+    The rates are good to a factor of two, so one digit remains. Causes that are not modelled outweigh the rarest ones.
+    """
     if per_day <= 0:
         return "never"
     days = 1 / per_day
-    if days > 1000 * DAYS_PER_YEAR:
-        return "less than one per 1,000 years"
+    if days > DAYS_PER_YEAR:
+        return "less than one a year"
     for unit, size in UNITS:
         if days >= 2 * size:
-            return f"one every {days / size:.0f} {unit}"
+            return f"about one every {float(f'{days / size:.1g}'):.0f} {unit}"
     return "more than one every two seconds"
 
 

@@ -78,7 +78,7 @@ def test_lost_heartbeats_follow_the_closed_form():
 def test_the_leader_in_the_most_distant_zone_counts():
     near = World(Constant(0.001), pauses=Pauses(60, Constant(0.2)))
     far = World(near.delay, pauses=near.pauses, distances=((0, 0, 0.04), (0, 0, 0.04), (0.04, 0.04, 0)))
-    assert estimate_lapse_rate(near, 3, 0.3, 0.05) < 1e-6 < 1e-3 < estimate_lapse_rate(far, 3, 0.3, 0.05)
+    assert estimate_lapse_rate(near, 3, 0.3, 0.05) < 1e-5 < 1e-3 < estimate_lapse_rate(far, 3, 0.3, 0.05)
 
 
 def test_a_longer_lease_lapses_less_often():
@@ -106,11 +106,11 @@ def test_the_quorums_are_those_of_the_spec(zones, followers):
 
 
 def simulate_lapses(random, nodes, lease, heartbeat, hop, pause, apart, seconds):
-    """Count the lapses in a plain timeline of heartbeats. No process pauses twice within a lease."""
+    """Count the lapses in a plain timeline of heartbeats."""
     starts = [[-apart * (1 + random.random())] for _ in range(nodes)]
     for own in starts:
         while own[-1] < seconds:
-            own.append(own[-1] + pause + lease + random.expovariate(1 / (apart - pause - lease)))
+            own.append(own[-1] + pause + random.expovariate(1 / (apart - pause)))
 
     def wake(node, time):
         return max(time, starts[node][bisect_right(starts[node], time) - 1] + pause)
@@ -135,6 +135,20 @@ def test_overlapping_pauses_agree_with_a_plain_simulation(seed):
     assert 0.7 * observed <= seconds * estimate_lapse_rate(world, nodes, lease, heartbeat) <= 2 * observed
 
 
+@pytest.mark.parametrize("seed", range(4))
+def test_repeated_pauses_of_the_leader_agree_with_a_plain_simulation(seed):
+    """With short pauses and a long round trip, most lapses come from two pauses of the leader in a row."""
+    random, nodes = Random(seed), (5, 7)[seed % 2]
+    pause, hop, heartbeat = random.uniform(0.3, 0.4), random.uniform(0.02, 0.04), random.uniform(0.08, 0.1)
+    lease, apart, seconds = pause + heartbeat + 2.5 * hop + 0.05, random.uniform(4, 6), 15_000
+    observed = simulate_lapses(random, nodes, lease, heartbeat, hop, pause, apart, seconds)
+    world = World(Constant(hop), pauses=Pauses(apart, Constant(pause)))
+    assert observed >= 20
+    assert 0.7 * observed <= seconds * estimate_lapse_rate(world, nodes, lease, heartbeat) <= 2 * observed
+
+
 def test_rare_overlaps_are_counted():
+    """The leader pauses again within the 22 ms that are allowed for a round trip in one of 2,700 cases."""
     world = World(Constant(0.00675), pauses=Pauses(60, Constant(0.3)))
-    assert 30 < 1 / (86_400 * estimate_lapse_rate(world, 3, 0.47, 0.047)) < 50
+    repeated = 1440 * 0.021875 / 60
+    assert 30 < 1 / (86_400 * estimate_lapse_rate(world, 3, 0.47, 0.047) - repeated) < 50

@@ -192,12 +192,12 @@ def test_setting_without_lasting_leader_is_unstable() -> None:
     ("per_day", "wanted"),
     [
         (0.0, "never"),
-        (1e-9, "less than one per 1,000 years"),
-        (0.001, "one every 3 years"),
-        (0.1, "one every 10 days"),
-        (6.0, "one every 4 hours"),
-        (480.0, "one every 3 minutes"),
-        (8640.0, "one every 10 seconds"),
+        (1e-9, "less than one a year"),
+        (1 / 42, "about one every 40 days"),
+        (0.1, "about one every 10 days"),
+        (6.0, "about one every 4 hours"),
+        (480.0, "about one every 3 minutes"),
+        (8640.0, "about one every 10 seconds"),
         (1e6, "more than one every two seconds"),
     ],
 )
