@@ -14,6 +14,7 @@ import msgspec
 from oneleader.build_id import describe_build
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.fault_tolerance.excuses import list_excuses
 from oneleader.modelcheck.native.compilation.build import find_quick_compiler
 from oneleader.modelcheck.proof.trusted.clauses import USER_CLAUSES_HEADING
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
@@ -33,8 +34,9 @@ from oneleader.report.collect import CertificateArchive, ReportInputs, build_tra
 from oneleader.report.crashes import evaluate_crashes
 from oneleader.report.deployment import build_deployment_section, disclaim_settings
 from oneleader.report.edit import build_edit_section, choose_purpose
+from oneleader.report.environment import build_environment_section, format_options
 from oneleader.report.evidence import Evidence
-from oneleader.report.guarantees import list_lease_terms, list_runtime_assumptions
+from oneleader.report.guarantees import find_failover, list_lease_terms, list_runtime_assumptions
 from oneleader.report.losses import list_losses
 from oneleader.report.model import (
     FORMAT,
@@ -102,8 +104,13 @@ def report_of(
     if holds:
         scenario = build_scenario_section(evidence.subject, choose_purpose(protocol, changes))
         row, is_brief = scope.choose_crash_row(evidence.subject), FIRST_CHECK in wanted
-        crashes = {} if row is None else evaluate_crashes(evidence, row, extras.comparison, run, is_brief=is_brief)
-        tolerance = build_tolerance_section(evidence, crashes)
+        excuses = list_excuses(protocol) if scope.follows_deployment() else ()
+        crashes = (
+            {}
+            if row is None
+            else evaluate_crashes(evidence, row, extras.comparison, run, is_brief=is_brief, excuses=excuses)
+        )
+        tolerance = build_tolerance_section(evidence, crashes, excuses)
     premises = [premise for verdict in evidence.verdicts for premise in verdict.unmet_premises]
     edit = build_edit_section(evidence, changes, properties, version, premises)
     own = () if edit is None or changes is None else [claim.name for claim in edit.claims]
@@ -124,7 +131,7 @@ def report_of(
         not_claimed=(*disclaim_settings(deployment), *list_exclusions(evidence)),
         properties=properties,
         assumptions=(*list_assumptions(protocol), *list_runtime_assumptions(evidence)),
-        lease_terms=tuple(list_lease_terms(evidence)),
+        lease_terms=tuple(list_lease_terms(evidence, find_failover(evidence, extras.comparison))),
         rests_on=tuple(describe_trusted_base(evidence)),
         checks=tuple(map(build_check_section, evidence.verdicts)),
         proofs=() if inputs.certified is None else tuple(_build_proofs(inputs, inputs.certified)),
@@ -133,7 +140,9 @@ def report_of(
         again=tuple(_list_commands(inputs, wanted, given, author)),
         given=given or msgspec.UNSET,
         node="" if node is None else state("node.validated", sizes=node.sizes, solver=node.solver),
-        compared=None if extras.comparison is None else build_comparison_section(extras.comparison, idle),
+        compared=build_comparison_section(extras.comparison, idle)
+        if extras.comparison and COMPARISON in wanted
+        else None,
         simulated=None if extras.simulation is None else build_simulation_section(protocol, extras.simulation, idle),
         mistakes=() if extras.mistakes is None else tuple(_list_mutants(extras.mistakes)),
         certificate=None if inputs.certified is None else _describe_attachment(inputs.certified, protocol.name),
@@ -148,6 +157,7 @@ def report_of(
         unfinished=inputs.unfinished or msgspec.UNSET,
         table=tuple(convert_table(table, list_columns(table))),
         overview=build_overview(table, own),
+        environment=build_environment_section(evidence.subject, extras.comparison, impossible.get(COMPARISON, "")),
     )
     return report, table
 
@@ -241,10 +251,12 @@ def _list_commands(
     gathered: ReportInputs, wanted: frozenset[str], given: tuple[str, ...], author: AuthorInputs
 ) -> Iterator[Fact]:
     name, extras, checks = gathered.evidence.protocol.source.name, gathered.extras, gathered.evidence.protocol.checks
+    pace = gathered.evidence.pace
+    delays = ("--round-trips", f"{pace.round_trip:g}ms") if pace.delays else ()
     for verdict in gathered.evidence.verdicts:
         yield Fact(
             about=state("command.check", name=verdict.check),
-            text=_format_command("check", name, "--check", verdict.check),
+            text=_format_command("check", name, "--check", verdict.check, *delays),
         )
     clauses: tuple[str, ...] = ()
     if gathered.certified is not None:
@@ -268,6 +280,9 @@ def _list_commands(
     if author.baseline is not None:
         flags += ("--baseline", author.baseline.name if author.baseline.is_built_in else "BASELINE")
     flags += ("--config", "CONFIG") if author.settings is not None else ()
+    if author.environment is not None:
+        flags += format_options(author.environment)
+        flags += (word for timer in author.environment.timers.items() for word in ("--timer", "=".join(timer)))
     flags += ("--notes", "NOTES") if author.notes else ()
     yield Fact(about=state("command.report"), text=_format_command("report", name, *clauses, *flags, *constants))
 

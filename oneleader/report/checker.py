@@ -31,6 +31,7 @@ from oneleader.modelcheck.search.schedule.runner import Runner
 from oneleader.modelcheck.search.schedule.tasks import Request
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.source_check.pending import defer_checks, wait_for_checks
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.report.evidence import ProvedProperties, add_leader_witness
@@ -82,6 +83,7 @@ class Checker:
     on_result: Callable[[str], None]
     memory_bytes: int
     time_limit: TimeLimit = field(default_factory=lambda: TimeLimit(math.inf))
+    pace: Pace = field(default_factory=Pace)
     verdicts: list[Verdict] = field(default_factory=list)
     measured: list[StepDuration] = field(default_factory=list)
 
@@ -94,6 +96,7 @@ class Checker:
         return Options(
             Limits(self.run.jobs, self.memory_bytes, run=self.run),
             replace(CHECK_ENGINE, is_repeatable=True),
+            pace=self.pace,
             recovery_prover=ScheduleProver(),
             recovery_budget=0 if self.scope.is_thorough else budgets.RECOVERY_BUDGET_STATES,
         )
@@ -140,6 +143,7 @@ class Checker:
         if is_correct_built_in(protocol.name, protocol.source.text):
             return None  # The tests confirm that it finds nothing.
         options = build_default_options(ScheduleProver(), self.run.jobs).with_run(self.run.labelled("testing"))
+        options = replace(options, pace=self.pace)
         request = Request(protocol, protocol.checks, options, is_reuse_enabled(), budgets.PREFLIGHT_CHECK_SECONDS)
         runner = Runner(replace(request, walks=WalkScope(), timely=WalkScope()))
         verdicts = runner.run(REFUTATION)

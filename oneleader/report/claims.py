@@ -39,6 +39,7 @@ from oneleader.modelcheck.semantics.properties import (
     TOKEN_NEVER_GOES_BACKWARDS,
 )
 from oneleader.report.applicability import has_stated_faults
+from oneleader.report.environment import describe_pace
 from oneleader.report.evidence import SOMEBODY_LEADS, Evidence, ProvedProperties, RefutedProperty
 from oneleader.report.guarantees import claim_exclusivity, claim_rejoining, is_exclusivity_deployed
 from oneleader.report.model import ClaimStatus, QuotableClaim, Statement, state
@@ -312,8 +313,10 @@ def _describe_outages(evidence: Evidence) -> Iterator[Statement]:
             longest = state("outage.slower_goal", longest=longest, name=other.claim.name, slower=slower)
         if figures.node_failover and not number:
             longest = state("outage.node", longest=longest)
+        has_pace = evidence.pace.delays or evidence.pace.timers
         yield state(
-            "claim.outages",
+            "claim.paced_outages" if has_pace else "claim.outages",
+            **({"pace": describe_pace(evidence.pace)} if has_pace else {}),
             name=figures.claim.name,
             sizes=describe_sizes(evidence.protocol, [figures.sizes]),
             typical=state(
@@ -425,8 +428,17 @@ def list_exclusions(evidence: Evidence) -> tuple[Statement, ...]:
         *_disclaim_exclusivity(evidence),
         *_disclaim_liveness(evidence),
         *_disclaim_faults(evidence),
+        *_disclaim_environment(evidence),
         state("not_claimed.runtime" if evidence.guarantees else "not_claimed.implementation"),
     )
+
+
+def _disclaim_environment(evidence: Evidence) -> Iterator[Statement]:
+    stated = evidence.environment
+    if stated is not None and evidence.protocol.timed:
+        yield state("not_claimed.timed_environment")
+    elif stated is not None and any(claim.kind is PropertyKind.STAYS for claim in evidence.protocol.properties):
+        yield state("not_claimed.stays_environment")
 
 
 def _disclaim_proofs(evidence: Evidence) -> Iterator[Statement]:

@@ -21,6 +21,7 @@ from oneleader.modelcheck.render.conditions import FAILS_WITH_TIMERS, warn_of_ti
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.random_runs import timely_runs
 from oneleader.modelcheck.search.verdict import Answer, Verdict
+from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.report.checker import Checker
@@ -88,6 +89,7 @@ def collect_inputs(
     seconds: float = math.inf,
     violation: ProverViolation | None = None,
     scope: Scope = Scope(),
+    pace: Pace = Pace(),
     on_result: Callable[[str], None] = lambda _: None,
 ) -> ReportInputs:
     """Run the checks, obtain the certificate and compute the optional sections.
@@ -105,12 +107,12 @@ def collect_inputs(
     check_source(protocol)
     limit = TimeLimit(math.inf) if is_unlimited else TimeLimit(seconds, scope.list_unfinished())
     memory_bytes = 0 if is_unlimited and scope.is_strict() else MEMORY_LIMIT_BYTES
-    checker = Checker(protocol, run, scope, on_result, memory_bytes, limit)
+    checker = Checker(protocol, run, scope, on_result, memory_bytes, limit, pace)
     first, *others = checks = scope.list_checks(protocol)
     checker.run_checks([first])
     timely: tuple[TimelyResult, ...] = ()
     if not _has_safety_violation(checker.verdicts):
-        timely = timely_runs.list_all_results(replace(protocol, checks=checks), run)
+        timely = timely_runs.list_all_results(replace(protocol, checks=checks), run, pace)
     for warning in warn_of_timely_findings(timely):
         on_result(warning)
     if violation is None and scope.is_strict() and not checker.is_violated:
@@ -141,6 +143,7 @@ def collect_inputs(
         left_open=() if certified is None else certified.claimed.manifest.left_open,
         further=(*_list_refuted(violation), *iter_violations(sections), *_list_timely_failures(timely)),
         timely=timely,
+        pace=pace,
         compared=list_violated_cells(sections) if scope.is_strict() else (),
         failed=list_simulation_failures(sections),
         recovery=recovery,

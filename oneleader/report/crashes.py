@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.fault_tolerance.engines import EngineSettings, open_engines
+from oneleader.modelcheck.fault_tolerance.excuses import Excuse
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer
 from oneleader.modelcheck.search.reuse import recall_or_compute
 from oneleader.report.evidence import Evidence
@@ -21,7 +22,13 @@ BRIEFLY_COUNTED_NODES = 3
 
 
 def evaluate_crashes(
-    evidence: Evidence, row: Row, comparison: Comparison | None, run: RunContext, *, is_brief: bool = False
+    evidence: Evidence,
+    row: Row,
+    comparison: Comparison | None,
+    run: RunContext,
+    *,
+    is_brief: bool = False,
+    excuses: tuple[Excuse, ...] = (),
 ) -> dict[Cluster, Tolerance]:
     """Return the tolerance of each cluster whose constants are known, from the `comparison` if that has it.
 
@@ -44,17 +51,17 @@ def evaluate_crashes(
             is_too_large = is_too_large or any(smaller.tested_states for smaller in results.values())
             with suppress(SpecError):  # The bounds of the first check may not suit this size.
                 results[cluster], is_too_large = _evaluate_cluster(
-                    evidence, row, cluster, run, is_too_large=is_too_large
+                    evidence, row, cluster, excuses, run, is_too_large=is_too_large
                 )
     return results
 
 
 def _evaluate_cluster(
-    evidence: Evidence, row: Row, cluster: Cluster, run: RunContext, *, is_too_large: bool
+    evidence: Evidence, row: Row, cluster: Cluster, excuses: tuple[Excuse, ...], run: RunContext, *, is_too_large: bool
 ) -> tuple[Tolerance, bool]:
     """Return the tolerance of a cluster, and whether its state graph is too large to search."""
     protocol, sizes = evidence.protocol, cluster.counts
-    settings = EngineSettings(protocol, row, cluster.given)
+    settings = EngineSettings(protocol, row, cluster.given, excuses=excuses)
     proofs = [replace(proof, size=proof.size or max(sizes[0], 2)) for proof in evidence.recovery]
     with open_engines(settings, sizes, proofs, run, is_too_large=is_too_large) as engines:
         return recall_or_compute(

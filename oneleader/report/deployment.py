@@ -150,7 +150,12 @@ def _format_constant(value: bool | int | str) -> str:
 
 def _describe_timers(evidence: Evidence, deployment: Deployment) -> Iterator[SettingRow]:
     protocol, timing = evidence.protocol, evidence.protocol.timing
-    dependent = [claim.name for claim in protocol.properties if claim.within or claim.kind is PropertyKind.STAYS]
+    is_tested = bool(evidence.pace.timers)  # Deadlines and outages then have the configured durations.
+    dependent = [
+        claim.name
+        for claim in protocol.properties
+        if (claim.within and not is_tested) or claim.kind is PropertyKind.STAYS
+    ]
     for timer in (timer for kind in protocol.kinds for timer in kind.timers):
         low, high = (timer.low, timer.high) if timing is None else timing.duration(timer)
         checked = format_duration_range(low / 1000, high / 1000)
@@ -165,7 +170,7 @@ def _describe_timers(evidence: Evidence, deployment: Deployment) -> Iterator[Set
         elif dependent:
             properties = _name_properties(dependent)
             coverage, reason = Coverage.PARTIAL, state("covered.safety_only", properties=properties, checked=checked)
-        elif summarize_outages(evidence.timely):
+        elif summarize_outages(evidence.timely) and not is_tested:
             coverage, reason = Coverage.PARTIAL, state("covered.measured", checked=checked)
         else:
             coverage, reason = Coverage.FULL, state("covered.any_duration")

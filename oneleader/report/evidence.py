@@ -11,7 +11,9 @@ from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarant
 from oneleader.modelcheck.search.table import Cell
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.report.model import Environment
 from oneleader.report.node_settings import Deployment
 from oneleader.report.phrases import Sizes
 from oneleader.report.subject import Cluster, Subject
@@ -99,6 +101,8 @@ class Evidence:
         restored: The variables whose values must be confirmed before a node rejoins.
         deployment: The author's node configuration, if there is one.
         chosen: The cluster that `--given` describes, if there is one.
+        environment: The deployment that the author has described, if any.
+        pace: The delays and the settings with which deadlines were tested and outages were measured.
         timely: The results of the timely runs.
     """
 
@@ -117,11 +121,13 @@ class Evidence:
     restored: tuple[str, ...] = ()
     deployment: Deployment | None = None
     chosen: Cluster | None = None
+    environment: Environment | None = None
+    pace: Pace = Pace()
     timely: tuple[TimelyResult, ...] = ()
 
     @property
     def subject(self) -> Subject:
-        return Subject(self.protocol, self.deployment, self.chosen)
+        return Subject(self.protocol, self.deployment, self.chosen, self.environment)
 
     def has_guarantee(self, guarantee: Guarantee) -> bool:
         return guarantee in self.guarantees and not self.contradicted and not self.failed

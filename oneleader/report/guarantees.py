@@ -2,22 +2,31 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
+from typing import TYPE_CHECKING
 
 from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.proof.trusted.runtime_models.roles import find_heartbeat_timer
+from oneleader.modelcheck.render.outages import format_time
+from oneleader.modelcheck.search.outage_figures import summarize_outages
+from oneleader.report.environment import choose_column
 from oneleader.report.evidence import Evidence
 from oneleader.report.model import Fact, Statement, state
 from oneleader.report.phrases import (
     convert_to_ms,
     describe_count,
     describe_environment,
+    describe_sizes,
     format_percent,
     name_leadership,
 )
 from oneleader.runtime.configuration.lease_terms import DEFAULT_CLEANUP_SECONDS, DEFAULT_CLOCK_DRIFT, LeaseTerms
 from oneleader.spec.protocol import Fault, FaultKind
+
+if TYPE_CHECKING:
+    from oneleader.sizing.compare.result import Comparison
 
 
 def claim_exclusivity(evidence: Evidence) -> Iterator[Statement]:
@@ -54,8 +63,25 @@ def claim_rejoining(evidence: Evidence) -> Iterator[Statement]:
         yield state(kind, sizes=_describe_sizes(evidence, Guarantee.REJOIN), **name_leadership(evidence.protocol))
 
 
-def list_lease_terms(evidence: Evidence) -> Iterator[Fact]:
-    """Yield the bounds under which one leader acts at a time, and the failover time that follows from them."""
+def find_failover(evidence: Evidence, comparison: Comparison | None) -> Statement | None:
+    """State the median failover of generated nodes, from the most faithful simulation that the report has."""
+    if comparison is not None and not comparison.is_stopped:
+        from oneleader.sizing.compare.number_format import format_rough_time
+
+        column = choose_column(evidence.subject, comparison)
+        if column.elections is not None and math.isfinite(median := column.elections.median.value):
+            return state(
+                "lease.median", time=format_rough_time(median), runs=column.elections.trials, sizes=column.title
+            )
+    for figures in summarize_outages(evidence.timely)[:1]:
+        if figures.node_failover is not None:
+            sizes, runs = describe_sizes(evidence.protocol, [figures.sizes]), len(figures.node_failovers)
+            return state("lease.median", time=format_time(figures.node_failover), runs=runs, sizes=sizes)
+    return None
+
+
+def list_lease_terms(evidence: Evidence, median: Statement | None = None) -> Iterator[Fact]:
+    """Yield the bounds under which one leader acts at a time, and the failover time, which is at best the `median`."""
     protocol = evidence.protocol
     if not evidence.has_guarantee(Guarantee.EXCLUSIVE):
         return
@@ -67,15 +93,29 @@ def list_lease_terms(evidence: Evidence) -> Iterator[Fact]:
         if timer.name == protocol.leader.confirmed_by.timer
     )
     configured = _get_configured_terms(evidence)
-    terms = configured or LeaseTerms(timer.low / 1000)
+    terms = configured or LeaseTerms(evidence.pace.get_duration(timer.name, (timer.low, timer.high))[0] / 1000)
     promise = round(terms.promise * 1000)
     heartbeat = find_heartbeat_timer(protocol)
-    interval = 0 if heartbeat is None else heartbeat.high
+    interval = (
+        0 if heartbeat is None else evidence.pace.get_duration(heartbeat.name, (heartbeat.low, heartbeat.high))[1]
+    )
     if heartbeat is not None and configured is not None and evidence.deployment is not None:
         interval = round(evidence.deployment.timers[heartbeat.name].longest * 1000)
     # On average, a leader dies halfway between two heartbeats.
     elapsed = min(interval, round(terms.lease * 1000)) // 2
     failover = state("lease.failover", failover_ms=round(promise - elapsed, -1), promise_ms=promise)
+    if median is not None and evidence.pace.cleanup is None:
+        failover = state("lease.without_wait", median=median)
+    elif median is not None:
+        failover = state(
+            "lease.measured",
+            median=median,
+            lease_ms=convert_to_ms(terms.lease),
+            cleanup_ms=convert_to_ms(terms.cleanup),
+            percent=format_percent(terms.drift),
+            promise_ms=promise,
+            elapsed_ms=elapsed,
+        )
     prefix = "lease." if configured is None else "lease.configured_"
     yield Fact(about=state("topic.drift"), text=state(f"{prefix}drift", percent=format_percent(terms.drift)))
     yield Fact(about=state("topic.cleanup"), text=state(f"{prefix}cleanup", cleanup_ms=convert_to_ms(terms.cleanup)))

@@ -13,6 +13,8 @@ from oneleader.modelcheck.search.verdict import STANDARD
 from oneleader.report.html import label_spec, title_property
 from oneleader.report.model import (
     ChangesSection,
+    EnvironmentSection,
+    Fact,
     Overview,
     OverviewRow,
     ProofPart,
@@ -151,6 +153,8 @@ def _render_design(report: Report) -> Iterator[str]:
         warnings = (f"- **Warning:** {escape_sentence(warning)}" for warning in report.deployment.warnings)
         lines = (answer, "", *table, caveat, *warnings)
         yield from _render_details("Does this cover our deployment?", lines, is_open=True)
+    if report.environment is not None:
+        yield from _render_details("Figures for our deployment", _render_environment(report.environment), is_open=True)
     if report.scenario is not None:
         yield from _render_details("How does it work?", _render_scenario(report.scenario))
     if (tolerance := report.tolerance) is not None:
@@ -163,6 +167,23 @@ def _render_design(report: Report) -> Iterator[str]:
         paragraphs = (line for note in report.notes for line in (">", f"> {escape_text(note)}"))
         caveat = "> **Not verified:** these are the author's own words."
         yield from _render_details("Why this design?", (caveat, *paragraphs), is_open=True)
+
+
+def _render_environment(section: EnvironmentSection) -> Iterator[str]:
+    def list_facts(facts: Iterable[Fact]) -> Iterator[str]:
+        yield from (f"- **{escape_text(fact.about)}**: {escape_sentence(fact.text)}" for fact in facts)
+        yield ""
+
+    yield from ("**Not verified:** that the real deployment is as the author describes it.", "")
+    yield from list_facts(section.facts)
+    yield from (line for advice in section.advice for line in (escape_sentence(advice), ""))
+    if section.timers:
+        yield from format_code_block("\n".join(section.timers))
+    if section.rows:
+        rows = (tuple(map(escape_text, (row.title, *row.cells, row.evidence))) for row in section.rows)
+        yield from _render_table(("", *section.columns, "evidence"), rows)
+    yield from (line for remark in section.remarks for line in (escape_sentence(remark), ""))
+    yield from list_facts(section.methods)
 
 
 def _render_changes(changes: ChangesSection) -> Iterator[str]:

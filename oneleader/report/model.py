@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from enum import Enum
-from typing import Final, Literal
+from typing import Annotated, Final, Literal
 
 import msgspec
 
 from oneleader.modelcheck.render.table_json import RowPart
 from oneleader.tools.explorer.schema import Run
 
-FORMAT: Final = 8
+FORMAT: Final = 9
 
 
 class Part(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -246,12 +246,58 @@ class ToleranceSection(Part, frozen=True):
     remarks: tuple[Text, ...]
 
 
+class Environment(Part, frozen=True):
+    """The options of `compare` that describe a deployment, with its defaults.
+
+    If the round trips came from a file, `measured_ms` has its times, and `measured_loss` its one-way loss.
+    """
+
+    zones: tuple[tuple[int, ...], ...] = ()
+    zone_availability: float = 0.999
+    zone_round_trips: tuple[str, ...] = ("2 ms",)
+    delay: str = "0.5 ms .. 1 ms"
+    round_trips: str | None = None
+    measured_ms: tuple[Annotated[float, msgspec.Meta(ge=0, le=1e19)], ...] = ()
+    measured_loss: Annotated[float, msgspec.Meta(ge=0, lt=1)] = 0.0
+    store: str = "0 ms .. 2 ms"
+    loss: float | None = None
+    pauses: str = "none"
+    timers: dict[str, str] = {}
+    availability: float = 0.99
+
+    @property
+    def has_delays(self) -> bool:
+        return bool(self.zones or self.measured_ms or self.round_trips or self.delay != Environment().delay)
+
+
+class FigureRow(Part, frozen=True):
+    """A row of the summary of `compare`, with a cell for each size or placement."""
+
+    title: str
+    cells: tuple[str, ...]
+    evidence: str
+
+
+class EnvironmentSection(Part, frozen=True):
+    """The figures for the author's deployment. `timers` has the lines of a configuration that end the `advice`."""
+
+    stated: Environment
+    facts: tuple[Fact, ...]
+    advice: tuple[Text, ...]
+    timers: tuple[str, ...] = ()
+    columns: tuple[str, ...] = ()
+    rows: tuple[FigureRow, ...] = ()
+    remarks: tuple[str, ...] = ()
+    methods: tuple[Fact, ...] = ()
+
+
 class AuthorInputs(Part, frozen=True):
     """What the author supplies besides the spec. A reader can verify what follows from it, but not its origin."""
 
     baseline: Baseline | None = None
     settings: NodeSettings | None = None
     notes: tuple[str, ...] = ()
+    environment: Environment | None = None
 
 
 NO_INPUTS: Final = AuthorInputs()
@@ -413,7 +459,7 @@ class Report(Part, frozen=True, kw_only=True):
     `lease_terms` give the bounds under which one leader acts at a time.
     """
 
-    format: Literal[1, 2, 3, 4, 5, 6, 7, 8] = 1
+    format: Literal[1, 2, 3, 4, 5, 6, 7, 8, 9] = 1
     made_by: str
     tools: tuple[str, ...]
     asked: tuple[str, ...]
@@ -453,6 +499,7 @@ class Report(Part, frozen=True, kw_only=True):
     table: tuple[RowPart, ...] = ()
     """The table of properties against cluster sizes, in the form that `check --json` has."""
     overview: Overview | None = None
+    environment: EnvironmentSection | None = None
 
     @property
     def author_inputs(self) -> AuthorInputs:
@@ -460,6 +507,7 @@ class Report(Part, frozen=True, kw_only=True):
             baseline=None if self.changes is None else self.changes.baseline,
             settings=None if self.deployment is None else self.deployment.settings,
             notes=self.notes,
+            environment=None if self.environment is None else self.environment.stated,
         )
 
     @property

@@ -11,6 +11,7 @@ from oneleader.modelcheck.proof.trusted.recovery.schedule import split_goal
 from oneleader.modelcheck.search.table import Mark, Table
 from oneleader.modelcheck.search.verdict import STANDARD, Exploration, PropertyResult, Result, collect_needs
 from oneleader.modelcheck.semantics.properties import FAILURE
+from oneleader.report.environment import describe_pace
 from oneleader.report.evidence import SOMEBODY_LEADS, Evidence, RefutedProperty
 from oneleader.report.model import PropertyRow, Statement, Text, state
 from oneleader.report.phrases import (
@@ -120,7 +121,12 @@ def describe_assumed_delay(evidence: Evidence, claim: Property) -> Iterator[Stat
     if protocol.timing is not None and protocol.timing.delay is None:
         yield state("remark.no_delay")
     elif protocol.timing is None and claim.kind is PropertyKind.RECOVERS:
-        yield state("remark.short_delay")
+        pace = evidence.pace
+        yield (
+            state("remark.pace", pace=describe_pace(pace))
+            if pace.delays or pace.timers
+            else state("remark.short_delay")
+        )
 
 
 def describe_timely_finding(evidence: Evidence, claim: Property) -> Statement | None:

@@ -21,6 +21,10 @@ class Scope:
         """Return whether the spec and the settings are judged as `check` and a node do by default today."""
         return True
 
+    def follows_deployment(self) -> bool:
+        """Return whether the figures use the author's settings, and leave out the states in which no node may lead."""
+        return True
+
     def runs_later_checks(self, default: bool, *, is_proved: bool, has_counterexample: bool) -> bool:
         return default
 

@@ -8,6 +8,7 @@ from dataclasses import replace
 from oneleader.given_values import GivenValuesError, choose_given_values
 from oneleader.modelcheck.proof.trusted.scope import expand_size
 from oneleader.modelcheck.semantics.initial_states import Beginning, find_given_values
+from oneleader.report.model import Environment
 from oneleader.report.node_settings import Deployment
 from oneleader.report.phrases import Sizes
 from oneleader.spec.diagnostics import SpecError
@@ -39,6 +40,7 @@ class Subject:
     protocol: Protocol
     deployment: Deployment | None = None
     chosen: Cluster | None = None
+    environment: Environment | None = None
 
     @property
     def cluster(self) -> Cluster | None:
@@ -59,7 +61,9 @@ class Subject:
     @property
     def timers(self) -> dict[str, str]:
         """The durations that replace those of the spec."""
-        return {} if self.deployment is None else self.deployment.settings.timers
+        if self.deployment is not None:
+            return self.deployment.settings.timers
+        return {} if self.environment is None else self.environment.timers
 
     @property
     def actions(self) -> tuple[str, ...]:

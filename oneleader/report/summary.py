@@ -40,6 +40,9 @@ def summarize_report(report: Report, width: int | None = None, *, is_for_author:
         if is_for_author:
             yield from format_list("Configuration", [f"{report.deployment.coverage.value} by these results"], width)
         yield from format_list("Configuration warnings", report.deployment.warnings, width)
+    if (environment := report.environment) is not None:
+        yield from format_list("Deployment", [" ".join(map(wording.format, environment.advice)).rstrip(".:")], width)
+        yield from (f"    {sanitize_line(line)}" for line in environment.timers)
     if is_for_author:
         assumed = len(report.assumptions) if report.standing.holds else 0
         omitted = {"assumption": assumed, "general limit": len(report.not_claimed) - len(gaps)}

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from oneleader.given_values import format_given
 from oneleader.modelcheck.analysis.number_bounds import list_inferred_bounds
+from oneleader.modelcheck.fault_tolerance.excuses import Excuse
 from oneleader.modelcheck.liveness.models.needs import merge_needs
 from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
@@ -62,7 +63,7 @@ class _Quorums:
 
 
 def build_tolerance_section(
-    evidence: Evidence, tolerances: Mapping[Cluster, Tolerance] | None = None
+    evidence: Evidence, tolerances: Mapping[Cluster, Tolerance] | None = None, excuses: Sequence[Excuse] = ()
 ) -> ToleranceSection | None:
     """Return the table for the subject's clusters, or None if the spec has no leader or excludes all of them."""
     subject = evidence.subject
@@ -78,6 +79,7 @@ def build_tolerance_section(
         bounds = ", ".join(format_restrictions(evidence.protocol, subject.row))
         rows += _describe_crashes(evidence.protocol, [tolerances.get(cluster) for cluster in clusters], bounds)
         remarks.append(state("tolerance.from_compare"))
+        remarks += [state("tolerance.excused", name=name) for name in dict.fromkeys(own.claim for own in excuses)]
         is_searched = any(tolerance.evidence != "proved" for tolerance in tolerances.values())
         if is_searched and (inferred := list_inferred_bounds(evidence.protocol, subject.row)):
             limits = quote_names(f"{bound.variable} <= {bound.limit}" for bound in inferred)

@@ -15,7 +15,7 @@ import hashlib
 import re
 from collections.abc import Iterator
 from contextlib import suppress
-from itertools import groupby, zip_longest
+from itertools import groupby, takewhile, zip_longest
 from typing import Any
 
 import msgspec
@@ -27,8 +27,8 @@ from oneleader.modelcheck.search.verdict import Answer
 from oneleader.report.changes import build_changes_section, find_built_in_baseline, is_authentic
 from oneleader.report.earlier import formulas, runs
 from oneleader.report.earlier.conversion import convert_content, convert_words
-from oneleader.report.earlier.first_leader import overlook_first_leader
-from oneleader.report.earlier.formats import FIRST_FORMAT_WITH_EDIT, FIRST_FORMAT_WITH_WORDING
+from oneleader.report.earlier.first_leader import NO_LEADER, overlook_first_leader, starts_with_leader
+from oneleader.report.earlier.formats import FIRST_FORMAT_WITH_EDIT, FIRST_FORMAT_WITH_TABLE, FIRST_FORMAT_WITH_WORDING
 from oneleader.report.earlier.lost_messages import count_crashes_without_loss, mentions_old_messages
 from oneleader.report.earlier.weaker_results import choose_weaker, restrict_tolerance
 from oneleader.report.earlier.wordings import load_wording_for, restrict_to_wording
@@ -37,6 +37,7 @@ from oneleader.report.html import render_page
 from oneleader.report.model import (
     FORMAT,
     CheckSection,
+    EnvironmentSection,
     Overview,
     Report,
     Statement,
@@ -79,6 +80,7 @@ ENGINE_DEPENDENT = {
     "table": "the details of the table's cells",
     "overview": "the words of the table's conditions",
     "compared": "the comparison of cluster sizes",
+    "environment": "the simulated figures for the deployment",
     "mistakes": "the explanations of the mutants",
     "simulated": "the simulation results",
 }
@@ -142,7 +144,7 @@ def parse_report(text: str) -> ReceivedReport:
         )
     except (msgspec.MsgspecError, binascii.Error, RecursionError) as problem:
         raise InvalidReportError(f"the report's data is corrupt, or has an unsupported format: {problem}") from None
-    if report.overview is None and (report.format == FORMAT or received.wording == load_wording()):
+    if report.overview is None and (report.format >= FIRST_FORMAT_WITH_TABLE or received.wording == load_wording()):
         raise InvalidReportError("the report's data is corrupt: it has no table")
     return received
 
@@ -173,7 +175,7 @@ def find_evident_faults(received: ReceivedReport) -> tuple[str, ...]:
 def _list_inconsistencies(received: ReceivedReport) -> Iterator[str]:
     stored = received.report
     is_own = is_this_build(stored.made_by)
-    if (is_own or received.version == __version__) and stored.format != FORMAT:
+    if stored.format < (FORMAT if is_own else FIRST_FORMAT_WITH_TABLE if received.version == __version__ else 0):
         yield f"format: the report has format {stored.format}, which {stored.made_by} does not write"
     if not is_own and received.version is None:
         yield f"made_by: {_quote_value(stored.made_by)} is not a version of Oneleader"
@@ -273,7 +275,10 @@ def _compare_across_builds(received: ReceivedReport, computed: Report, protocol:
         unconfirmed.append(f"the page's wording is not known to be that of {stored.made_by}")
     stored_claims, computed_claims = _extract_claims(stored), _extract_claims(computed)
     if stored_claims["compared"] and computed_claims["compared"]:
-        _adopt_weaker_figures(stored_claims["compared"][1], computed_claims["compared"][1])
+        overlooks_leader = stored.format < FIRST_FORMAT_WITH_TABLE and starts_with_leader(protocol)
+        _adopt_weaker_figures(
+            stored_claims["compared"][1], computed_claims["compared"][1], overlooks_leader=overlooks_leader
+        )
     if received.version in formulas.RELEASES:
         computed_claims = formulas.quote_as_stored(computed_claims, stored_claims, protocol)
     differences = [text for _, text in _list_differences("", stored_claims, computed_claims)]
@@ -296,11 +301,14 @@ def _compare_across_builds(received: ReceivedReport, computed: Report, protocol:
     return VerificationResult(tuple(wrong), tuple(unconfirmed), unverified)
 
 
-def _adopt_weaker_figures(stored: list[Any], computed: list[Any]) -> None:
+def _adopt_weaker_figures(stored: list[Any], computed: list[Any], *, overlooks_leader: bool) -> None:
     """Copy into the rows of a comparison each stored figure that says less, because its build decided less."""
     for index, (old_row, new_row) in enumerate(zip(stored, computed, strict=False)):
         if len(old_row) == len(new_row):
-            computed[index] = tuple(map(choose_weaker, old_row, new_row))
+            computed[index] = tuple(
+                old if overlooks_leader and old == NO_LEADER else choose_weaker(old, new)
+                for old, new in zip(old_row, new_row, strict=True)
+            )
 
 
 def _list_omitted_conditions(computed: Report, wording: Wording) -> Iterator[str]:
@@ -338,6 +346,7 @@ def _extract_claims(report: Report) -> dict[str, Any]:
         "table": [[row.property, row.mark, [[cell.sizes, cell.mark] for cell in row.cells]] for row in report.table],
         "overview": report.overview and _remove_conditions(report.overview),
         "compared": compared and [compared.columns, [row.figures for row in compared.rows[:EXACT_COMPARISON_ROWS]]],
+        "environment": report.environment and _extract_exact_figures(report.environment),
         "simulated": report.simulated and {"failed": bool(report.simulated.wrong)},
         "checks": [[check.name, check.answer, _list_searched_sizes(check)] for check in report.checks],
         # These come from the stored certificate, so a new encoder does not change them.
@@ -348,6 +357,12 @@ def _extract_claims(report: Report) -> dict[str, Any]:
         "mutants": sorted([mutant.line, mutant.after, mutant.answer] for mutant in report.mistakes),
     }
     return {name: msgspec.to_builtins(value) for name, value in claims.items()}
+
+
+def _extract_exact_figures(section: EnvironmentSection) -> list[object]:
+    """Return the description of a deployment, and the figures that no simulation has produced."""
+    rows = takewhile(lambda row: not row.evidence.startswith("simulated"), section.rows)
+    return [section.facts, section.columns, [(row.title, row.cells) for row in rows]]
 
 
 def _remove_conditions(overview: Overview) -> Overview:

@@ -35,6 +35,7 @@ from oneleader.modelcheck.search.reuse import recall, remember
 from oneleader.modelcheck.search.safety.exploration import report_bad_initial_state
 from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.spec.builtin import is_correct_built_in
 from oneleader.spec.protocol import Property, Protocol
 
@@ -57,14 +58,15 @@ def list_timely_findings(
     return tuple(result for result, _ in results if result.needs or result.trace is not None)
 
 
-def list_all_results(protocol: Protocol, run: RunContext) -> tuple[TimelyResult, ...]:
+def list_all_results(protocol: Protocol, run: RunContext, pace: Pace = Pace()) -> tuple[TimelyResult, ...]:
     """Return the results for a report, with the outages. Raises like `run.check`."""
     if not protocol.checks:
         return ()
-    targets = plan_timely_runs(protocol, protocol.checks, WalkScope(), Options())
-    if not may_have_findings(protocol):  # Only the times are of interest.
+    options = Options(pace=pace)
+    targets = plan_timely_runs(protocol, protocol.checks, WalkScope(), options)
+    if not may_have_findings(protocol, options):  # Only the times are of interest.
         targets = islice(targets, 1)
-    return tuple(result for result, _ in iter_timely_results(protocol, targets, Options().with_run(run)))
+    return tuple(result for result, _ in iter_timely_results(protocol, targets, options.with_run(run)))
 
 
 def iter_timely_results(

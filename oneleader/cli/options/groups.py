@@ -18,7 +18,7 @@ COMMON_FLAGS = {
 SECTIONS = {
     "What is covered": "--check --property --nodes --within --bounds --network --faults --fairness --timed --given",
     "The simulated environment": (
-        "--delay --round-trips --store --loss --duplication --late --drift --pauses --timer --availability "
+        "--zones --delay --round-trips --store --loss --duplication --late --drift --pauses --timer --availability "
         "--zone-availability --zone-round-trips"
     ),
     "Search": (

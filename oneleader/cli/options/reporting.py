@@ -7,6 +7,7 @@ from typing import Annotated
 
 from oneleader.cli.options.builder import Option
 from oneleader.cli.options.shared import PROGRESS, Jobs, Resume, complete_specs, spec_argument
+from oneleader.cli.options.sizing import EnvironmentOptions
 from oneleader.outputs import kinds
 from oneleader.spec.immutable import immutable
 
@@ -16,7 +17,7 @@ FORMATS = ("html", "md", "pdf")
 
 
 @immutable
-class ReportOptions:
+class ReportOptions(EnvironmentOptions):
     """Write a report with proofs for a design review.
 
     The report is one file with the claims, their assumptions and the proof certificate. Exit status: 0 proved or holds
@@ -26,6 +27,7 @@ class ReportOptions:
     Examples:
       oneleader report raft
       oneleader report my.elect --config cluster.toml --notes why.txt
+      oneleader report my.elect --zones 1,1,1 --round-trips 12ms --pauses 300ms
       oneleader report my.elect --with comparison --out review.pdf
       oneleader report --check report.html
     """

@@ -35,24 +35,9 @@ Pauses = Annotated[
 
 
 @immutable
-class CompareOptions:
-    """Compare the fault tolerance and cost of cluster sizes.
+class EnvironmentOptions:
+    """The options with which `compare` and `report` describe a deployment."""
 
-    The command reports the tolerated failures, availability, write latency and failover time of each size. It
-    also checks the timers. Exit status: 0 complete, 1 a size violates a property, 2 bad input, 3 a result
-    is unknown.
-
-    Examples:
-      oneleader compare
-      oneleader compare --zones 1,1,1 --zones 2,2,1 --round-trips 40ms --pauses 200ms
-      oneleader compare my.elect --bounds 'term <= 2' --round-trips measured.txt
-    """
-
-    spec: ToDeploy = PRODUCTION
-    nodes: Annotated[
-        str | None,
-        Option("Compare these cluster sizes, from 2 to 9.", metavar="SIZES", shown="3,4,5, or the totals of --zones"),
-    ] = None
     zones: Annotated[
         tuple[str, ...],
         Option(
@@ -70,14 +55,6 @@ class CompareOptions:
             metavar="LIST",
         ),
     ] = "2 ms"
-    bounds: Annotated[
-        str | None,
-        Option(
-            "Model-check within these bounds, for example 'term <= 2'.",
-            metavar="BOUNDS",
-            shown="those of the spec's first check",
-        ),
-    ] = None
     delay: Annotated[str, Option("Set the distribution of one-way message delays.", metavar="TIMES")] = "0.5 ms .. 1 ms"
     round_trips: RoundTrips = None
     store: Store = "0 ms .. 2 ms"
@@ -89,8 +66,37 @@ class CompareOptions:
     ] = None
     pauses: Pauses = "none"
     timers: Timers = ()
-    given: Given = ()
     availability: Annotated[float, Option("Set the probability that a single node is up.", metavar="FRACTION")] = 0.99
+
+
+@immutable
+class CompareOptions(EnvironmentOptions):
+    """Compare the fault tolerance and cost of cluster sizes.
+
+    The command reports the tolerated failures, availability, write latency and failover time of each size. It
+    also checks the timers. Exit status: 0 complete, 1 a size violates a property, 2 bad input, 3 a result
+    is unknown.
+
+    Examples:
+      oneleader compare
+      oneleader compare --zones 1,1,1 --zones 2,2,1 --round-trips 40ms --pauses 200ms
+      oneleader compare my.elect --bounds 'term <= 2' --round-trips measured.txt
+    """
+
+    spec: ToDeploy = PRODUCTION
+    nodes: Annotated[
+        str | None,
+        Option("Compare these cluster sizes, from 2 to 9.", metavar="SIZES", shown="3,4,5, or the totals of --zones"),
+    ] = None
+    bounds: Annotated[
+        str | None,
+        Option(
+            "Model-check within these bounds, for example 'term <= 2'.",
+            metavar="BOUNDS",
+            shown="those of the spec's first check",
+        ),
+    ] = None
+    given: Given = ()
     trials: Annotated[int, Option("Simulate this many leader crashes.", metavar="N")] = 1000
     seed: Annotated[
         int, Option("Set the random seed of the first trial. Each later trial adds 1 to the seed.", metavar="N")

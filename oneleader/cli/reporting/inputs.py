@@ -1,14 +1,15 @@
-"""Read what the author of a report supplies besides the spec: a baseline, a node configuration and notes."""
+"""Read what the author of a report supplies besides the spec: a baseline, a configuration, an environment and notes."""
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import fields, replace
 from pathlib import Path
 
 from oneleader.cli.options.reporting import ReportOptions
+from oneleader.cli.options.sizing import EnvironmentOptions
 from oneleader.cli.output.console import exit_on_error, fail, read
 from oneleader.report.changes import find_built_in_baseline
-from oneleader.report.model import AuthorInputs, Baseline, NodeSettings
+from oneleader.report.model import AuthorInputs, Baseline, Environment, NodeSettings
 from oneleader.report.node_settings import read_node_settings
 from oneleader.report.notes import split_paragraphs
 from oneleader.runtime.configuration.errors import ConfigError
@@ -34,6 +35,40 @@ def read_author_inputs(request: ReportOptions, protocol: Protocol) -> AuthorInpu
         baseline=find_built_in_baseline(protocol.source.text) if baseline is None else _read_baseline(baseline),
         settings=None if request.config is None else _read_settings(request.config),
         notes=() if request.notes is None else _read_notes(request.notes, request.config),
+        environment=_read_environment(request) if list_environment_flags(request) else None,
+    )
+
+
+def list_environment_flags(request: EnvironmentOptions) -> list[str]:
+    """Return the options about the deployment that differ from their defaults."""
+    names = (field.name for field in fields(EnvironmentOptions) if getattr(request, field.name) != field.default)
+    return ["timer" if name == "timers" else name.replace("_", "-") for name in names]
+
+
+def _read_environment(request: ReportOptions) -> Environment:
+    """Of a file of round trips, keep only the times and the loss, because the output of `ping` names hosts."""
+    from oneleader.api.comparing import read_delays  # It is slow to import.
+    from oneleader.cli.shared.simulation_options import split_list, split_numbers, split_timers
+    from oneleader.sizing.trials.distributions import Empirical
+
+    if request.timers and request.config is not None:
+        fail(f"--timer cannot be combined with --config; set the duration under [timers] in {request.config}")
+    with exit_on_error():
+        delays = None if request.round_trips is None else read_delays(request.round_trips)
+    measured = delays if isinstance(delays, Empirical) else None
+    return Environment(
+        zones=tuple(map(split_numbers, request.zones)),
+        zone_availability=request.zone_availability,
+        zone_round_trips=split_list(request.zone_round_trips),
+        delay=request.delay,
+        round_trips=None if request.round_trips is None or measured else str(request.round_trips),
+        measured_ms=tuple(round(2000 * time, 6) for time in measured.sorted_seconds) if measured else (),
+        measured_loss=measured.loss if measured else 0.0,
+        store=request.store,
+        loss=request.loss,
+        pauses=request.pauses,
+        timers=split_timers(request.timers),
+        availability=request.availability,
     )
 
 

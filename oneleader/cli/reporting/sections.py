@@ -17,8 +17,11 @@ from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.report.build import COMPARISON, MISTAKES, NODE, SIMULATION
 from oneleader.report.certificates import read_records
 from oneleader.report.collect import CertificateArchive, ProverResult, ProverViolation
+from oneleader.report.environment import build_worlds, format_options
+from oneleader.report.model import Environment
 from oneleader.report.mutations import run_mutation_testing
 from oneleader.report.optional_sections import Extras, Node
+from oneleader.report.scope import Scope
 from oneleader.report.subject import MAX_COMPARED_NODES, NODE_COUNTS, Cluster, Subject
 from oneleader.sizing.compare.requirements import find_objection
 from oneleader.spec.protocol import Protocol
@@ -71,6 +74,20 @@ def find_comparison_obstacle(subject: Subject) -> str:
     return "" if is_within_bounds else "the constants exceed the bounds of the spec's first check"
 
 
+def validate_placements(subject: Subject, given: tuple[str, ...]) -> None:
+    """Raise `InputError` now, and not after the proofs, if a placement needs other constants."""
+    from oneleader.api.comparing import group_by_constants, parse_layouts
+
+    protocol, stated = subject.protocol, subject.environment or Environment()
+    if layouts := parse_layouts(protocol, stated.zones, stated.zone_availability, stated.zone_round_trips):
+        limits = {bound.variable: bound.limit for bound in protocol.checks[0].rows[0].bounds}
+        list(group_by_constants(protocol, (), layouts, split_given(_choose_given(subject, given)), limits))
+
+
+def _choose_given(subject: Subject, given: tuple[str, ...]) -> tuple[str, ...]:
+    return given if subject.deployment is None else format_given(subject.given)
+
+
 def compute_optional_sections(
     subject: Subject,
     emitted: GeneratedPackage | str,
@@ -78,6 +95,7 @@ def compute_optional_sections(
     run: RunContext,
     given: tuple[str, ...] = (),
     proved: ProverResult = None,
+    scope: Scope = Scope(),
 ) -> Extras:
     """Run the simulation, comparison and mutation tests that `parts` requests. Exit if one cannot be run.
 
@@ -88,11 +106,14 @@ def compute_optional_sections(
     if isinstance(emitted, str):
         return Extras(mistakes=run_mutation_testing(protocol, run) if MISTAKES in parts else None)
     spec = Path(protocol.source.name)
-    given = given if subject.deployment is None else format_given(subject.given)
+    given, stated = _choose_given(subject, given), subject.environment or Environment()
     timers = tuple(f"{name}={duration}" for name, duration in subject.timers.items())
     within = None if cluster is None else describe_cluster(protocol, cluster.counts)
     nodes = [max(cluster.counts)] if cluster is not None and 2 <= max(cluster.counts) <= MAX_COMPARED_NODES else []
-    nodes = sorted({*nodes, *NODE_COUNTS}) if nodes and not given and not protocol.assumptions else nodes
+    if subject.environment is None and nodes and not given and not protocol.assumptions:
+        nodes = sorted({*nodes, *NODE_COUNTS})
+    placed = [sum(counts) for counts in stated.zones]
+    nodes = [count for count in nodes if count not in placed]
     simulation = comparison = None
     # The simulator and the comparison are slow to import, and most reports have neither.
     if SIMULATION in parts:
@@ -107,12 +128,18 @@ def compute_optional_sections(
         from oneleader.api.comparing import choose_default_nodes, compare
         from oneleader.sizing.compare.proofs import collect_proofs
 
-        sizes = nodes or choose_default_nodes(protocol)
+        sizes = [*dict.fromkeys((*nodes, *placed))] or choose_default_nodes(protocol)
         records = read_records(proved.claimed, protocol, sizes) if isinstance(proved, CertificateArchive) else {}
         proofs = collect_proofs(protocol, sizes, records, proved.trace if isinstance(proved, ProverViolation) else None)
         comparison = compare(
             protocol,
             nodes=nodes or None,
+            zones=stated.zones,
+            zone_availability=stated.zone_availability,
+            zone_round_trips=stated.zone_round_trips,
+            availability=stated.availability,
+            worlds=build_worlds(subject) if scope.follows_deployment() else None,
+            is_earlier=not scope.follows_deployment(),
             timers=subject.timers,
             given=split_given(given),
             context=run,
@@ -129,6 +156,10 @@ def compute_optional_sections(
         comparison,
         simulation,
         mutants,
-        comparison_options=("--nodes", ",".join(map(str, nodes)), *shared) if nodes else shared,
+        comparison_options=(
+            *(("--nodes", ",".join(map(str, nodes))) if nodes else ()),
+            *format_options(stated),
+            *shared,
+        ),
         simulation_options=("--within", within, *shared) if within else shared,
     )

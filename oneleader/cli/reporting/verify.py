@@ -23,6 +23,7 @@ from oneleader.cli.output.console import (
     read,
 )
 from oneleader.cli.reporting.build import BuiltReport, build_report
+from oneleader.cli.reporting.inputs import list_environment_flags
 from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.earlier_runs import disable_reuse
 from oneleader.modelcheck.base.run import RunContext
@@ -36,6 +37,7 @@ from oneleader.report.changes import is_authentic
 from oneleader.report.checker import read_violation
 from oneleader.report.claims import HASH_DIGITS, list_findings
 from oneleader.report.earlier.built_in_specs import is_released_text
+from oneleader.report.earlier.corrections import list_corrections
 from oneleader.report.earlier.errata import CERTIFICATE, Erratum, find_errata, list_changed_parts
 from oneleader.report.earlier.formats import FIRST_FORMAT_WITH_TABLE
 from oneleader.report.earlier.scope import StatedScope, list_unrecorded_inputs
@@ -91,6 +93,7 @@ def check_report(request: ReportOptions) -> NoReturn:
         ("nodes", request.sizes is not None),
         ("search-time", request.search_seconds is not None),
         ("recovery-time", request.recovery_seconds is not None),
+        *((flag, True) for flag in list_environment_flags(request)),
     ):
         if value:
             fail(f"--{option} cannot be combined with --check, which writes no report")
@@ -282,6 +285,8 @@ def _describe_success(
     stated = list(list_findings(built.evidence))
     further = [finding for finding in list_findings(built.found) if finding not in stated]
     yield from format_list("Outside the scope of the report, this version finds", further, width)
+    corrections = list_corrections(stored, built.report, built.found)
+    yield from format_list(f"Corrected since {sanitize_line(stored.made_by)}", corrections, width)
     yield from format_list("Verified", _list_verified(stored, rechecked), width)
     if rechecked is not None:
         yield from (f"  {sanitize_line(line)}" for line in rechecked.found.method if line.startswith(NOT_VERIFIED))
@@ -317,6 +322,8 @@ def _list_unverifiable(received: ReceivedReport, protocol: Protocol) -> Iterator
         yield "the author's notes"
     if inputs.settings is not None:
         yield "that the nodes run with the configuration"
+    if inputs.environment is not None:
+        yield "that the deployment is as the author describes it"
     if inputs.baseline is not None and not inputs.baseline.is_built_in:
         yield "that the baseline is an earlier version"
     yield from list_unrecorded_inputs(received.report)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from typing import Any
 
 from oneleader.api.comparing import parse_given, parse_timers
 from oneleader.cli.output.console import exit_on_error, fail, print_note
@@ -36,6 +37,15 @@ def parse_cluster_row(spec: Path, protocol: Protocol, within: str | None) -> Row
             if len(row.sizes) > 1:
                 fail("--within: expected one size for each process type")
     return check.rows[0]
+
+
+def split_list(text: str) -> tuple[str, ...]:
+    return tuple(map(str.strip, text.split(",")))
+
+
+def split_numbers(text: str) -> tuple[Any, ...]:
+    """Split a comma-separated list. Words that are not numbers are left for the API to reject."""
+    return tuple(int(word) if word.isdecimal() else word for word in split_list(text))
 
 
 def split_timers(texts: tuple[str, ...]) -> dict[str, str]:

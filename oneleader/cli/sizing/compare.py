@@ -8,7 +8,6 @@ import sys
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
-from typing import Any
 
 from click.exceptions import Exit
 
@@ -33,7 +32,7 @@ from oneleader.cli.shared.distribution import exit_on_cluster_error
 from oneleader.cli.shared.given_option import split_given
 from oneleader.cli.shared.memory import parse_memory
 from oneleader.cli.shared.resume import open_run
-from oneleader.cli.shared.simulation_options import split_timers
+from oneleader.cli.shared.simulation_options import split_list, split_numbers, split_timers
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.outputs import kinds
 from oneleader.sizing.compare.as_csv import comparison_to_csv
@@ -56,10 +55,10 @@ def run(request: CompareOptions) -> None:
         ):
             result = compare(
                 protocol,
-                nodes=None if request.nodes is None else _split_numbers(request.nodes),
-                zones=[_split_numbers(text) for text in request.zones],
+                nodes=None if request.nodes is None else split_numbers(request.nodes),
+                zones=[split_numbers(text) for text in request.zones],
                 zone_availability=request.zone_availability,
-                zone_round_trips=[text.strip() for text in request.zone_round_trips.split(",")],
+                zone_round_trips=split_list(request.zone_round_trips),
                 bounds=request.bounds,
                 delay=request.delay,
                 round_trips=request.round_trips,
@@ -97,11 +96,6 @@ def _announce_table(announce: Callable[[str], None], table: str) -> None:
     announce("this table is preliminary; the final one follows the proofs and searches")
     for line in table.splitlines():
         announce(f"  {line}")
-
-
-def _split_numbers(text: str) -> list[Any]:
-    """Split a comma-separated list. Words that are not numbers are left for the API to reject."""
-    return [int(word) if word.isdecimal() else word for word in map(str.strip, text.split(","))]
 
 
 def _write_outputs(result: CompareResult, request: CompareOptions) -> None:

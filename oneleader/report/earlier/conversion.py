@@ -13,6 +13,7 @@ from oneleader.report.earlier.format_7 import convert_to_format_7
 from oneleader.report.earlier.formats import (
     FIRST_FORMAT_WITH_DESIGN,
     FIRST_FORMAT_WITH_EDIT,
+    FIRST_FORMAT_WITH_ENVIRONMENT,
     FIRST_FORMAT_WITH_LOSSES,
     FIRST_FORMAT_WITH_SUBJECT,
     FIRST_FORMAT_WITH_TABLE,
@@ -21,6 +22,7 @@ from oneleader.report.earlier.formats import (
 from oneleader.report.earlier.statements import restore_statements
 from oneleader.report.earlier.wordings import restrict_to_wording
 from oneleader.report.evidence import Evidence
+from oneleader.report.guarantees import list_lease_terms
 from oneleader.report.model import Report, get_kind
 from oneleader.report.scenario import build_scenario_section
 from oneleader.report.wording import Wording
@@ -29,6 +31,8 @@ from oneleader.spec.protocol import Protocol
 
 def convert_content(report: Report, evidence: Evidence, report_format: int, wording: Wording) -> Report:
     """Return the report with the sections and the statements of a format. It was computed from `evidence`."""
+    if report_format < FIRST_FORMAT_WITH_ENVIRONMENT:
+        report = replace(report, lease_terms=tuple(list_lease_terms(evidence)))
     if report_format < FIRST_FORMAT_WITH_TABLE:
         report = convert_to_format_7(report, evidence)
     report = restore_statements(report, evidence.protocol, wording)

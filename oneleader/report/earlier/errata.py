@@ -9,7 +9,8 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 
 from oneleader.modelcheck.search.verdict import Result
-from oneleader.report.model import Report
+from oneleader.report.earlier.wordings import list_statements
+from oneleader.report.model import Report, get_kind
 from oneleader.report.verify import OMITTED_CONDITION, ReceivedReport
 from oneleader.spec.analysis.constants import find_constant_quorum
 from oneleader.spec.analysis.founders import find_founder_variables
@@ -88,6 +89,7 @@ ERRATA = (
         (RECOVERS, *TABLES),
         lambda protocol: protocol.network.is_growing_set,
     ),
+    Erratum("0.10.0", "`recovers ... within` in a `timed` spec without `loss`", (DEADLINE,), _is_timed),
     Erratum("0.9.0", "Safety in a `timed` spec whose check states no `channel`", SAFETY_PARTS, _is_timed),
     Erratum(
         "0.9.0",
@@ -172,6 +174,10 @@ def list_changed_parts(stored: Report, computed: Report, protocol: Protocol, dif
         return [part for name in sorted(old ^ new) for part in classify(name)]
     parts = [table for table in TABLES if any(text.startswith(table) for text in differences)]
     parts += [OMISSION for text in differences if text.startswith(OMITTED_CONDITION)]
+    if any(text.startswith("claims") for text in differences) and "claim.deadline" in map(
+        get_kind, list_statements(stored.claims)
+    ):
+        parts.append(DEADLINE)
     for path in filter(None, map(PROPERTY_PATH.match, differences)):
         parts += classify(stored.properties[int(path[1]) - 1].name)
         parts += [] if path[2] == "answer" else [SCOPE]

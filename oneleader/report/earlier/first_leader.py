@@ -20,7 +20,7 @@ NO_LEADER = format_crashes(None, is_exact=True)
 def overlook_first_leader(stored: ToleranceSection, computed: ToleranceSection, protocol: Protocol) -> ToleranceSection:
     """Return the computed table with each stored `no leader`, if the spec starts with a leader."""
     is_alike = [len(row.cells) for row in stored.rows] == [len(row.cells) for row in computed.rows]
-    if not is_alike or not any(NO_LEADER in row.cells for row in stored.rows) or not _starts_with_leader(protocol):
+    if not is_alike or not any(NO_LEADER in row.cells for row in stored.rows) or not starts_with_leader(protocol):
         return computed
     rows = (
         replace(new, cells=tuple(a if a == NO_LEADER else b for a, b in zip(old.cells, new.cells, strict=True)))
@@ -31,7 +31,7 @@ def overlook_first_leader(stored: ToleranceSection, computed: ToleranceSection, 
     return replace(computed, rows=tuple(rows))
 
 
-def _starts_with_leader(protocol: Protocol) -> bool:
+def starts_with_leader(protocol: Protocol) -> bool:
     if not protocol.checks:
         return False
     row = protocol.checks[0].rows[0]

@@ -12,3 +12,5 @@ FIRST_FORMAT_WITH_EDIT = 7
 """Earlier formats lack the author's own claims and comments, and their chart shows only the election."""
 FIRST_FORMAT_WITH_TABLE = 8
 """In earlier formats, a property has its best result for any size, and only the searches that were run decide."""
+FIRST_FORMAT_WITH_ENVIRONMENT = 9
+"""In earlier formats, the outages have the spec's timers and quick messages, and the failover is only calculated."""

@@ -15,17 +15,20 @@ TITLE = "the length of the counterexample"
 OUTAGES_TITLE = "the measured recovery times"
 ELECTIONS_TITLE = "the counts of needless elections"
 ELECTION_KINDS = ("claim.needless_elections", "claim.needless_election")
+OUTAGE_CLAIMS = ("claim.outages", "claim.paced_outages")
 FIGURE = re.compile(r"[\w.,]+( m?s)?")
 """A number, a duration or the name of a timer."""
 TIME = re.compile(r"([0-9][0-9,]*(?:\.[0-9]+)?) (m?s)")
 SPREAD = 1.5
 """The factor by which the typical outages of two sets of random runs may differ."""
+FAILOVER_SPREAD = 1.2
+"""The same for the median of the many failovers of generated nodes."""
 
 
 def adopt_runs(computed: Report, stored: Report) -> tuple[Report, tuple[str, ...]]:
     """Return the computed report with the figures of the stored one's runs, and the titles of those that differed."""
     with_lengths = _adopt_run_lengths(computed, stored)
-    with_outages = _adopt_outages(with_lengths, stored)
+    with_outages = _adopt_failover(_adopt_outages(with_lengths, stored), stored)
     with_counts = _adopt_needless_elections(with_outages, stored)
     changes = (
         (TITLE, with_lengths != computed),
@@ -54,12 +57,12 @@ def _adopt_outages(computed: Report, stored: Report) -> Report:
     stated = {
         str(statement.values.get("name")): statement
         for statement in list_statements(stored.claims)
-        if statement.kind == "claim.outages"
+        if statement.kind in OUTAGE_CLAIMS
     }
 
     def adopt(statement: Statement) -> Statement:
         old = stated.get(str(statement.values.get("name")))
-        if statement.kind != "claim.outages" or old is None:
+        if statement.kind not in OUTAGE_CLAIMS or old is None:
             return statement
         figures = {key: old.values.get(key, "") for key in ("typical", "longest")}
         parts = list_statements(figures)
@@ -98,6 +101,20 @@ def _adopt_needless_elections(computed: Report, stored: Report) -> Report:
         return next((old for old in stated if summarize(old) == summarize(statement)), statement)
 
     return map_statements(computed, adopt)
+
+
+def _adopt_failover(computed: Report, stored: Report) -> Report:
+    """Return the computed report with the stored median of the failovers, if other random runs could have given it."""
+    stated = next((part for part in list_statements(stored.lease_terms) if part.kind == "lease.median"), None)
+
+    def adopt(statement: Statement) -> Statement:
+        if stated is None or statement.kind != stated.kind or not isinstance(stated.values.get("runs"), int):
+            return statement
+        own, figures = _read_seconds(statement), {key: stated.values.get(key, "") for key in ("time", "runs")}
+        is_near = own / FAILOVER_SPREAD <= _read_seconds(stated) <= own * FAILOVER_SPREAD
+        return replace(statement, values=statement.values | figures) if is_near else statement
+
+    return replace(computed, lease_terms=map_statements(computed.lease_terms, adopt))
 
 
 def _read_seconds(figure: object) -> float:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 
+import msgspec
+
 from oneleader.build_id import is_this_build
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.search.verdict import Result
@@ -12,6 +14,7 @@ from oneleader.report.build import CHECKS, FIRST_CHECK
 from oneleader.report.earlier.bounds import apply_stated_bounds
 from oneleader.report.earlier.formats import (
     FIRST_FORMAT_WITH_DESIGN,
+    FIRST_FORMAT_WITH_ENVIRONMENT,
     FIRST_FORMAT_WITH_LOSSES,
     FIRST_FORMAT_WITH_SUBJECT,
     FIRST_FORMAT_WITH_TABLE,
@@ -44,7 +47,11 @@ class StatedScope(Scope):
 
     @property
     def author(self) -> AuthorInputs:
-        return self.stored.author_inputs if self.stored.format >= FIRST_FORMAT_WITH_DESIGN else NO_INPUTS
+        inputs = self.stored.author_inputs if self.stored.format >= FIRST_FORMAT_WITH_DESIGN else NO_INPUTS
+        return inputs if self.follows_deployment() else msgspec.structs.replace(inputs, environment=None)
+
+    def follows_deployment(self) -> bool:
+        return self.stored.format >= FIRST_FORMAT_WITH_ENVIRONMENT
 
     def is_strict(self) -> bool:
         return self.stored.format >= FIRST_FORMAT_WITH_TABLE

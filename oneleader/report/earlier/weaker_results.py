@@ -16,6 +16,7 @@ from oneleader.modelcheck.liveness.models.bounded_response_model import EXTRA_LI
 from oneleader.modelcheck.liveness.results import LivenessResult
 from oneleader.modelcheck.search.verdict import Answer, Exploration, PropertyResult, Result, Verdict
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
+from oneleader.report.earlier.formats import FIRST_FORMAT_WITH_TABLE
 from oneleader.report.earlier.lost_messages import remove_conditions
 from oneleader.report.evidence import Evidence
 from oneleader.report.model import (
@@ -82,6 +83,8 @@ def _shorten_links(verdict: Verdict, stored: Report) -> Verdict:
         for capacity in (first, *range(first + 1, result.full_link)):
             if any(isinstance(bounds, tuple) and f"`channel <= {capacity}`" in bounds for bounds in stated):
                 return replace(result, full_link=capacity)
+        if stored.format < FIRST_FORMAT_WITH_TABLE and result.early_full_link and not stated:
+            return replace(result, full_link=0, early_full_link=0)  # The reader is told of this correction.
         return result
 
     searches = (

@@ -73,7 +73,11 @@ def _recommend_without_inputs(comparison: Comparison, unaided: Comparison, aided
     advice = _choose(unaided) if all(size.tolerance.is_exact for size in unaided.all_sizes) else ""
     if advice == aided_advice:
         return advice
-    parts = [f"{advice} This counts no election that needs an input." if advice else UNKNOWN_WITHOUT_INPUTS]
+    parts = [
+        f"{advice} That assumes that the application calls no input after the failure."
+        if advice
+        else UNKNOWN_WITHOUT_INPUTS
+    ]
     if aided_advice.startswith(RECOMMENDATION) and not list_forbidden_inputs(comparison):
         calls = " and ".join(need.describe_aids() for need in list_input_needs(comparison))
         parts.append(f"If {calls}, {aided_advice.removeprefix(RECOMMENDATION)}")
