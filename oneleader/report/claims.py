@@ -311,17 +311,18 @@ def _describe_outages(evidence: Evidence) -> Iterator[Statement]:
         for other in () if number else list_slower_goals(evidence.timely):
             slower = format_time(other.times.longest)
             longest = state("outage.slower_goal", longest=longest, name=other.claim.name, slower=slower)
-        if figures.node_failover and not number:
-            longest = state("outage.node", longest=longest)
+        typical = "outage.failover" if figures.failovers else "outage.recovery"
+        if figures.node_failover and not number and evidence.has_guarantee(Guarantee.EXCLUSIVE):
+            typical, longest = "outage.again", state("outage.see_failover", longest=longest)
+        elif figures.node_failover and not number:
+            longest = state("outage.node", longest=longest, failover=format_time(figures.node_failover))
         has_pace = evidence.pace.delays or evidence.pace.timers
         yield state(
             "claim.paced_outages" if has_pace else "claim.outages",
             **({"pace": describe_pace(evidence.pace)} if has_pace else {}),
             name=figures.claim.name,
             sizes=describe_sizes(evidence.protocol, [figures.sizes]),
-            typical=state(
-                "outage.failover" if figures.failovers else "outage.recovery", time=format_time(figures.typical)
-            ),
+            typical=state(typical, time=format_time(figures.typical)),
             longest=longest,
         )
 

@@ -122,6 +122,7 @@ class TimerAdvice:
         current: The measurement of the spec's timers. If there is none, `problem` gives the reason.
         recommended: The measurement of acceptable timers, which may be the spec's, or None if none were found.
         lacks_margin: Whether the spec's timers fail only if the scheduler lengthens the pauses.
+        failing_goal: A `recovers` property that has ruled out some otherwise acceptable timers.
     """
 
     cluster: str
@@ -131,6 +132,7 @@ class TimerAdvice:
     recommended: Measurement | None = None
     problem: str = ""
     lacks_margin: bool = False
+    failing_goal: str = ""
 
 
 @immutable

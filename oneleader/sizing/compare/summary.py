@@ -148,12 +148,12 @@ def list_failover_rows(comparison: Comparison) -> Iterator[Row]:
         )
 
 
-def list_remarks(comparison: Comparison, *further: str) -> list[str]:
-    """Return the paragraphs below the table. The last one ends with the `further` sentences."""
+def list_remarks(comparison: Comparison, first: str = "", last: str = "") -> list[str]:
+    """Return the paragraphs below the table. The final one is enclosed in the sentences `first` and `last`."""
     paragraphs = [
         *(f"{warning}." for warning in list_warnings(comparison)),
         " ".join(_list_zone_notes(comparison)),
-        " ".join((*_list_notes(comparison), *further)),
+        " ".join(filter(None, (first, *_list_notes(comparison), last))),
     ]
     return list(filter(None, paragraphs))
 
@@ -162,7 +162,7 @@ def format_conclusion(comparison: Comparison, width: int, table_width: int | Non
     """Yield the failover rows, the warnings and the notes."""
     yield from (_format_row(comparison, *row, table_width) for row in list_failover_rows(comparison))
     yield from format_runs(comparison, width)
-    for paragraph in list_remarks(comparison, MORE):
+    for paragraph in list_remarks(comparison, _describe_network(comparison), MORE):
         yield from ("", *wrap(paragraph, width))
 
 
@@ -258,12 +258,15 @@ def _list_zone_notes(comparison: Comparison) -> Iterator[str]:
             yield f"Zones {placement.layout}: {'; '.join(problems)}."
 
 
-def _list_notes(comparison: Comparison) -> Iterator[str]:
+def _describe_network(comparison: Comparison) -> str:
     world = comparison.assumptions.world
     loss = f", and {100 * world.loss:g} % of the messages are lost" if world.loss else ""
     placements = comparison.placements
     zones = f", and {_format_round_trips(placements[0].layout)} more between zones" if placements else ""
-    yield f"A round trip takes {_describe_round_trip(world.delay)}{zones}{loss}."
+    return f"A round trip takes {_describe_round_trip(world.delay)}{zones}{loss}."
+
+
+def _list_notes(comparison: Comparison) -> Iterator[str]:
     yield from list_evidence_notes(comparison)
     yield from describe_unmodelled_options(comparison)
     yield from describe_constants(comparison)

@@ -37,6 +37,10 @@ def describe_timer_advice(advice: TimerAdvice) -> str:
     if advice.lacks_margin:
         reason = f"they leave less than {format_seconds(SCHEDULING_MARGIN)} for a busy machine"
     verdict = f"{subject} do not suit {situation} ({reason})."
+    if recommended is None and advice.failing_goal:
+        return (
+            f"{verdict} With better ones, `{advice.failing_goal}` fails. Adapt its deadline or the spec's other timers."
+        )
     if recommended is None:
         return f"{verdict} No better ones were found. Try longer ones with `oneleader tune --start`."
     failover = f"the median failover takes {format_rough_time(recommended.median.value)}"

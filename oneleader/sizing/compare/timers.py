@@ -2,16 +2,25 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 
 from oneleader.given_values import convert_for_nodes
+from oneleader.modelcheck.base.budgets import DEADLINE_STEPS
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.liveness.timely.deadlines import find_missed_deadline
+from oneleader.modelcheck.liveness.timely.stalls import find_stalls
+from oneleader.modelcheck.search.models import build_model
+from oneleader.modelcheck.search.options import Options
+from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.runtime.simulation.cluster import ImpossibleStepError, TwoLeadersError
 from oneleader.sizing.compare.advice import list_choices
 from oneleader.sizing.compare.columns import Column, list_columns
 from oneleader.sizing.compare.request import Request
 from oneleader.sizing.compare.result import SCHEDULING_MARGIN, Comparison, TimerAdvice
 from oneleader.sizing.trials.distributions import scale_distribution
+from oneleader.sizing.trials.environment import tabulate_delays
 from oneleader.sizing.trials.lapses import estimate_lapse_rate
 from oneleader.sizing.trials.measurements import SECONDS_PER_DAY, Measurement
 from oneleader.sizing.trials.pool import Workers, start_workers
@@ -21,8 +30,11 @@ from oneleader.sizing.trials.timer_roles import TimerRolesError, count_electors,
 from oneleader.sizing.trials.world import Pauses, World
 from oneleader.sizing.tune.sweep import bound_interruption_rate, explore
 from oneleader.sizing.tune.validation import choose_and_validate, measure_again
+from oneleader.spec.builtin import is_correct_built_in
+from oneleader.spec.protocol import PropertyKind
 
 ALLOWED_INTERRUPTIONS_PER_DAY = 1.0
+MAX_TESTED_SETTINGS = 6
 
 
 def advise_on_timers(comparison: Comparison, request: Request, world: World, run: RunContext) -> TimerAdvice | None:
@@ -51,7 +63,8 @@ def advise_on_timers(comparison: Comparison, request: Request, world: World, run
     ground, own = build_sweep(protocol, sizes, column.size.model.given, world, roles, seed, timers)
     try:
         with start_workers(protocol, files, run, request.cluster) as work:
-            return _measure(replace(advice, ground=ground), request, ground, own, work, run)
+            find_failure = partial(_find_failing_goal, request, column, ground, run)
+            return _measure(replace(advice, ground=ground), request, ground, own, work, find_failure, run)
     except (TwoLeadersError, ImpossibleStepError) as error:
         return replace(advice, problem=f"a simulated run violated safety: {error}")
 
@@ -85,7 +98,13 @@ def _is_network_slow(request: Request, column: Column) -> bool:
 
 
 def _measure(
-    advice: TimerAdvice, request: Request, ground: SweepParameters, own: Setting, work: Workers, run: RunContext
+    advice: TimerAdvice,
+    request: Request,
+    ground: SweepParameters,
+    own: Setting,
+    work: Workers,
+    find_failure: Callable[[Setting], str],
+    run: RunContext,
 ) -> TimerAdvice:
     protocol, allowed = request.protocol, ALLOWED_INTERRUPTIONS_PER_DAY
     assert protocol.leader is not None
@@ -97,11 +116,44 @@ def _measure(
     one_elector = count_electors(protocol, ground.roles, ground.sizes) == 1
     settings = list_settings(strained.world, own, None, None, None, one_elector=one_elector)
     results = explore(work, strained, settings, allowed, lambda _: run.report(f"{advice.cluster}: choosing timers"))
-    verdict = choose_and_validate(work, strained, results, allowed, ground.sizes[protocol.leader.kind], lambda _: None)
-    again = verdict.again  # `tune` accepts a few failovers without a leader, because it judges by the p99.
-    if again is None or again.limited:
-        return advice
-    return replace(advice, recommended=again if strained == ground else measure_again(work, ground, again.setting))
+    leaders = ground.sizes[protocol.leader.kind]
+    for _ in range(MAX_TESTED_SETTINGS):
+        again = choose_and_validate(work, strained, results, allowed, leaders, lambda _: None).again
+        if again is None or again.limited:  # `tune` accepts a few failovers without a leader, as it judges by the p99.
+            break
+        if not (failure := find_failure(setting := again.setting)):
+            return replace(advice, recommended=again if strained == ground else measure_again(work, ground, setting))
+        advice = replace(advice, failing_goal=failure)
+        results = tuple(result for result in results if _is_partly_faster(result.setting, setting))
+    return advice
+
+
+def _is_partly_faster(setting: Setting, other: Setting) -> bool:
+    return setting.start < other.start or (setting.heartbeat or 0) < (other.heartbeat or 0)
+
+
+def _find_failing_goal(
+    request: Request, column: Column, ground: SweepParameters, run: RunContext, setting: Setting
+) -> str:
+    """Name a `recovers` that fails with other timers, as when a heartbeat outlasts a timer that is not tuned."""
+    protocol, world = request.protocol, ground.world
+    if is_correct_built_in(protocol.name, protocol.source.text):
+        return ""
+    timers = tuple(
+        (name, round(1000 * low), round(1000 * high)) for name, (low, high) in ground.list_timers(setting).items()
+    )
+    pace = Pace(tabulate_delays(world.delay, max(map(max, world.distances), default=0.0)), timers)
+    model = replace(
+        build_model(protocol, request.row, column.size.sizes, Options()), given=column.size.model.given, pace=pace
+    )
+    for claim in (claim for claim in model.protocol.properties if claim.kind is PropertyKind.RECOVERS):
+        if claim.within is not None:
+            fails = find_missed_deadline(model, claim, DEADLINE_STEPS, run.check)[0].is_violated
+        else:
+            fails = any(result.fails_strictly for result in find_stalls(model, [claim], DEADLINE_STEPS, run.check))
+        if fails:
+            return claim.name
+    return ""
 
 
 def _is_acceptable(result: Measurement) -> bool:

@@ -22,6 +22,7 @@ from oneleader.report.build import COMPARISON, SIMULATION
 from oneleader.report.html import render_page
 from oneleader.report.subject import Subject
 from oneleader.report.verify import parse_report
+from oneleader.sizing.compare.result import Comparison
 from tests.golden import assert_golden
 from tests.modelcheck.proof.trusted.certificate.write_support import SPEC, changed
 from tests.paths import ROOT
@@ -133,6 +134,8 @@ def test_report_check_refuses_a_pdf(tmp_path: Path) -> None:
 def test_comparison_and_simulation_are_of_the_configured_cluster(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("oneleader.api.comparing.run_comparison", compare := Mock())
     monkeypatch.setattr("oneleader.api.comparing.tabulate_comparison", Mock())
+    monkeypatch.setattr("oneleader.api.comparing.advise_on_timers", Mock())
+    monkeypatch.setattr("oneleader.api.comparing.merge_comparisons", lambda *_: Comparison(protocol, Mock(), (), 0.0))
     monkeypatch.setattr("oneleader.tools.simulate.campaign.run_campaign", simulate := Mock())
     protocol = api.load("priority")
     given = {"priority": {"node1": 2, "node2": 1, "node3": 1, "node4": 1}}
