@@ -5,41 +5,59 @@ from __future__ import annotations
 import argparse
 import asyncio
 import contextlib
+import re
 import signal
 import statistics
 import sys
 import tempfile
-from collections.abc import AsyncIterator, Callable, Sequence
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from importlib import import_module
 from pathlib import Path
 from random import Random
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-from bench.nodes.members import RunningCluster, System, Timers, oneleader, start_cluster
+from bench.nodes.members import PACKAGE, RunningCluster, System, Timers, oneleader, start_cluster
 from bench.nodes.trials import STOP, run_trial
-from bench.support.measure import describe_machine
-from oneleader import AsyncElection, api
+from bench.support.measure import ROOT, describe_machine
+from oneleader import api
+from oneleader.runtime.configuration.durations import parse_duration_range
+from oneleader.runtime.node import NotParticipatingError
 from tests.chaos.proxy import Link
 from tests.support.ports import free_ports
 
 COMMAND = "python -m bench.nodes.advice"
 TOLERANCE = 0.25
 """The fraction by which the median failover may differ from the prediction."""
+ZONE_ROUND_TRIP = 2
+PREFERRED = 0
+GUIDE = ROOT / "docs/how-to/choose-a-cluster-size.md"
 INTERRUPTED = b"the leader's work has ended\n"
 
 
 class Environment(NamedTuple):
-    """A number of nodes, a round trip and a pause, in milliseconds."""
+    """A number of nodes, a round trip and a pause in milliseconds, and `zones` if each node has one of its own."""
 
     nodes: int
     round_trip: int
     pause: int
+    zones: tuple[int, ...] = ()
+
+    @property
+    def whole_trip(self) -> int:
+        return self.round_trip + (ZONE_ROUND_TRIP if self.zones else 0)
+
+    def list_options(self) -> tuple[str, ...]:
+        size = ("--zones", ",".join(map(str, self.zones))) if self.zones else ("--nodes", str(self.nodes))
+        return (*size, "--round-trips", f"{self.round_trip}ms", "--pauses", f"{self.pause}ms")
 
     def __str__(self) -> str:
-        return f"{self.nodes} nodes, round trip {self.round_trip} ms, pauses of {self.pause} ms"
+        unit = "zones" if self.zones else "nodes"
+        return f"{self.nodes} {unit}, round trip {self.round_trip} ms, pauses of {self.pause} ms"
 
 
-ENVIRONMENTS = (Environment(3, 2, 100), Environment(3, 40, 200), Environment(5, 80, 400))
+GUIDE_EXAMPLE = Environment(3, 40, 200, zones=(1, 1, 1))
+ENVIRONMENTS = (Environment(3, 2, 100), GUIDE_EXAMPLE, Environment(5, 80, 400))
 
 
 @dataclass(frozen=True)
@@ -78,9 +96,23 @@ def _write_if_open(sink: asyncio.StreamWriter, data: bytes) -> None:
 
 def ask_for_timers(environment: Environment) -> tuple[Timers, float]:
     """Return the timers that `compare` recommends, and the median failover that it predicts in milliseconds."""
-    nodes, round_trip, pause = environment
-    result = api.compare(api.load("production"), nodes=[nodes], round_trips=f"{round_trip}ms", pauses=f"{pause}ms")
-    advice = result.to_json()["timer_advice"]
+    nodes, round_trip, pause, zones = environment
+    spec, placements = api.load("production"), [zones] if zones else []
+    result = api.compare(spec, nodes=[nodes], zones=placements, round_trips=f"{round_trip}ms", pauses=f"{pause}ms")
+    timers, median = read_timers(result.to_json()["timer_advice"])
+    if environment == GUIDE_EXAMPLE and timers != (shown := read_guide()):
+        raise SystemExit(f"`compare` recommends {timers}, but {GUIDE.name} shows {shown}")
+    return timers, median
+
+
+def read_guide() -> Timers:
+    """Return the timers that the guide's example shows."""
+    shown = dict(re.findall(r'^    (election|heartbeat) = "(.*)"$', GUIDE.read_text(encoding="utf-8"), re.MULTILINE))
+    election, heartbeat = (parse_duration_range(shown[name], name) for name in ("election", "heartbeat"))
+    return Timers(*(round(1000 * seconds) for seconds in (*election, heartbeat[0])))
+
+
+def read_timers(advice: Mapping[str, Any]) -> tuple[Timers, float]:
     times = (*advice["timers"]["election"], advice["timers"]["heartbeat"][0])
     median = advice["recommended"]["failover"]["median_seconds"]["value"]
     return Timers(*(round(1000 * seconds) for seconds in times)), 1000 * median
@@ -88,13 +120,17 @@ def ask_for_timers(environment: Environment) -> tuple[Timers, float]:
 
 def shorten(environment: Environment, timers: Timers) -> Timers:
     """Return timers whose timeout exceeds a pause and a round trip, but not by a whole heartbeat interval."""
-    shortest = environment.pause + environment.round_trip + timers.heartbeat // 2
+    shortest = environment.pause + environment.whole_trip + timers.heartbeat // 2
     return Timers(shortest, shortest + timers.longest - timers.shortest, timers.heartbeat)
 
 
-async def serve(config: str) -> None:
-    """Run a node that logs the end of each leadership block."""
-    async with AsyncElection(config) as election:
+async def serve(config: str, package: Path | None) -> None:
+    """Run a node that logs the end of each leadership block. That of a `package` is preferred if it is the first."""
+    if package is not None:
+        sys.path.insert(0, str(package.parent))
+    async with import_module(PACKAGE if package is None else package.name).AsyncElection(config) as election:
+        if package is not None and Path(config).parent.name == str(PREFERRED):
+            await _prefer(election)
         async for term in election.leadership():
             async with term:
                 try:
@@ -103,16 +139,38 @@ async def serve(config: str) -> None:
                     print(INTERRUPTED.decode(), end="", flush=True)
 
 
+async def _prefer(election: Any) -> None:
+    while True:
+        with contextlib.suppress(NotParticipatingError):  # A node refuses inputs until it has joined its cluster.
+            await election.inputs.prefer(True)
+            return
+        await asyncio.sleep(0.1)
+
+
+async def _wait_for_preferred_leader(cluster: RunningCluster) -> None:
+    """Wait out the hand-over, which would otherwise count as an interruption or disturb a failover."""
+    async with asyncio.timeout(60):
+        while (await cluster.wait_for_agreement())[0] != PREFERRED:
+            pass
+
+
 @contextlib.asynccontextmanager
-async def _start(environment: Environment, timers: Timers) -> AsyncIterator[RunningCluster]:
+async def _start(environment: Environment, timers: Timers, package: Path | None) -> AsyncIterator[RunningCluster]:
     plain, ports = oneleader(environment.nodes, timers), free_ports(2 * environment.nodes)
 
     def command(folder: Path, me: int, own_ports: Sequence[int], reach: Callable[[int, int], int]) -> list[str]:
         *_, config = plain.command(folder, me, own_ports, reach)
-        return [sys.executable, "-m", "bench.nodes.advice", "--serve", config]
+        return [
+            sys.executable,
+            "-m",
+            "bench.nodes.advice",
+            "--serve",
+            config,
+            *(["--package", str(package)] if package else []),
+        ]
 
     system: System = replace(plain, command=command)
-    links = [DelayLine(ports[2 * member], delay=environment.round_trip / 2000) for member in range(environment.nodes)]
+    links = [DelayLine(ports[2 * member], delay=environment.whole_trip / 2000) for member in range(environment.nodes)]
     with tempfile.TemporaryDirectory(prefix="advice-") as root, contextlib.ExitStack() as cleanup:
         for link in links:
             await link.up()
@@ -128,7 +186,7 @@ async def _count_interruptions(cluster: RunningCluster, environment: Environment
         return sum(log.read_bytes().count(INTERRUPTED) for log in cluster.folder.glob("*/log"))
 
     random, interruptions = Random(1), 0
-    recovery = (2 * timers.heartbeat + 2 * environment.round_trip) / 1000
+    recovery = (2 * timers.heartbeat + 2 * environment.whole_trip) / 1000
     await cluster.wait_for_agreement(settle=2.0)
     for _ in range(pauses):
         before = count_endings()
@@ -142,12 +200,23 @@ async def _count_interruptions(cluster: RunningCluster, environment: Environment
     return interruptions
 
 
-async def measure(environment: Environment, timers: Timers, pauses: int, failovers: int) -> Row:
-    async with _start(environment, timers) as cluster:
+async def measure(
+    environment: Environment, timers: Timers, pauses: int, failovers: int, package: Path | None = None
+) -> Row:
+    """Measure nodes of `production`, or those of a `package` with the recipe `preferred`."""
+
+    async def settle() -> None:
+        if package is not None:
+            await _wait_for_preferred_leader(cluster)
+
+    async with _start(environment, timers, package) as cluster:
+        await settle()
         row = Row(environment, timers, pauses, await _count_interruptions(cluster, environment, timers, pauses))
-        random = Random(1)
-        # A stopped process keeps its connections open, as a lost host does.
-        times = [(await run_trial(cluster, STOP, random)).after or float("inf") for _ in range(failovers)]
+        random, times = Random(1), []
+        for _ in range(failovers):
+            await settle()
+            # A stopped process keeps its connections open, as a lost host does.
+            times.append((await run_trial(cluster, STOP, random)).after or float("inf"))
     return replace(row, measured=statistics.median(times) if times else None)
 
 
@@ -169,9 +238,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--pauses", type=int, default=200, help="pauses of the leader in each environment")
     parser.add_argument("--failovers", type=int, default=21, help="failovers in each environment")
     parser.add_argument("--serve", metavar="CONFIG", help=argparse.SUPPRESS)
+    parser.add_argument("--package", type=Path, help=argparse.SUPPRESS)
     options = parser.parse_args(arguments)
     if options.serve is not None:
-        asyncio.run(serve(options.serve))
+        asyncio.run(serve(options.serve, options.package))
         return 0
     advice = {environment: ask_for_timers(environment) for environment in ENVIRONMENTS}
 

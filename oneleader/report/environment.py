@@ -16,6 +16,7 @@ from oneleader.runtime.configuration.durations import format_duration_range, par
 if TYPE_CHECKING:
     from oneleader.sizing.compare.columns import Column
     from oneleader.sizing.compare.result import Comparison
+    from oneleader.sizing.trials.distributions import Distribution
     from oneleader.sizing.trials.world import World
 
 
@@ -26,7 +27,7 @@ def build_worlds(subject: Subject) -> tuple[World, World]:
     from oneleader.sizing.trials.distributions import Empirical
 
     stated = subject.environment or Environment()
-    delays = None
+    delays: Distribution | None = None
     if stated.measured_ms:
         delays = Empirical(tuple(sorted(time / 2000 for time in stated.measured_ms)), "a file", stated.measured_loss)
     elif stated.round_trips is not None:
@@ -63,13 +64,9 @@ def derive_pace(subject: Subject) -> Pace:
     if protocol.timed:
         return replace(pace, delays=())
     declared = {(timer.name, timer.low, timer.high) for kind in protocol.kinds for timer in kind.timers}
-    durations = (
-        (name, *(round(1000 * seconds) for seconds in parse_duration_range(text, name)))
-        for name, text in sorted(subject.timers.items())
-    )
-    return replace(
-        pace, timers=tuple((name, low, high) for name, low, high in durations if (name, low, high) not in declared)
-    )
+    ranges = ((name, parse_duration_range(text, name)) for name, text in sorted(subject.timers.items()))
+    durations = ((name, round(1000 * low), round(1000 * high)) for name, (low, high) in ranges)
+    return replace(pace, timers=tuple(timer for timer in durations if timer not in declared))
 
 
 def describe_pace(pace: Pace) -> Statement:
@@ -102,7 +99,7 @@ def build_environment_section(
     from oneleader.sizing.compare.timer_advice import describe_timer_advice, list_new_timers
 
     columns, timers = list_columns(comparison), comparison.timers
-    advice = summary.describe_recommendation(comparison), timers and describe_timer_advice(timers)
+    advice = summary.describe_recommendation(comparison), "" if timers is None else describe_timer_advice(timers)
     return EnvironmentSection(
         stated=stated,
         facts=facts,

@@ -74,6 +74,7 @@ RUNS = {
     "nodes.advice": TinyRun(
         "--pauses 1 --failovers 1", {"ENVIRONMENTS": (Environment(3, 2, 50),)}, has_goals=True, saves=False
     ),
+    "nodes.review": TinyRun("--pauses 1 --failovers 1 --search-time 1", has_goals=True, saves=False),
     "nodes.applications": TinyRun(
         "--example consumer --rounds 1", has_goals=True, saves=False, expected_output="records"
     ),

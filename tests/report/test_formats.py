@@ -6,7 +6,8 @@ of specs without generated code, written by release debf372c, which `tests/relea
 The certificate of version 4 claims only the guarantees of `raft`, and the reports of formats 3 to 6 are complete.
 The last two have a baseline, a node configuration and notes. Release 0.4.0 wrote `report-v4-unfinished` for a spec
 with a constant, an assumption and actions, with its prover disabled and a limit that stopped one `recovers` search.
-Release 0.9.0 wrote those of format 7, which `tests/cli/reporting/test_verdicts.py` verifies."""
+Release 0.9.0 wrote those of format 7, which the tests in `tests/cli/reporting` verify.
+That of format 9 is for `raft`, with a configuration, zones, round trips and pauses."""
 
 from __future__ import annotations
 
@@ -117,7 +118,7 @@ def test_version_4_certificate_holds(tmp_path: Path) -> None:
     assert (status, len(result["guarantees"])) == (0, 2)
 
 
-@pytest.mark.parametrize("name", ["report-v3", "report-v4", "report-v5", "report-v6", "report-v8"])
+@pytest.mark.parametrize("name", ["report-v3", "report-v4", "report-v5", "report-v6", "report-v8", "report-v9"])
 def test_report_holds_once_its_assets_are_released(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     html = read_fixture(name)
     monkeypatch.setitem(RELEASED_ASSETS, parse_report(html).report.made_by, _hash_assets(html))

@@ -217,9 +217,10 @@ def test_timers_that_let_the_lease_lapse_are_replaced_by_those_of_tune(asks_tune
     environment = "--nodes", "3", "--round-trips", "40ms", "--pauses", "200ms", "--json"
     advice = json.loads(run_cli("compare", "--trials", "20", *environment).stdout)["timer_advice"]
     assert advice["current"]["lease_lapses_per_day"] > 1 >= advice["recommended"]["lease_lapses_per_day"]
-    assert advice["timers"]["election"][0] > advice["timers"]["heartbeat"][0] + 0.24
+    assert advice["timers"]["election"][0] > advice["timers"]["heartbeat"][0] + 0.34
     if asks_tune:
-        assert advice["recommended"] == json.loads(run_cli("tune", *environment).stdout)["measured_anew"]
+        tuned = json.loads(run_cli("tune", *environment, "--pauses", "300ms").stdout)["measured_anew"]
+        assert all(advice["recommended"][key] == tuned[key] for key in ("start_seconds", "heartbeat_seconds"))
 
 
 def test_timers_are_not_blamed_for_a_cluster_that_tolerates_no_crash():
