@@ -7,9 +7,9 @@ the assumptions, and for the gaps that every report has.
 from __future__ import annotations
 
 import textwrap
-from collections import Counter
 from collections.abc import Iterable, Iterator
 
+from oneleader.modelcheck.render.labels import name_property
 from oneleader.modelcheck.render.layout import count, join_words
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.report.model import ClaimStatus, OwnClaim, Report, Statement, Text, get_kind
@@ -30,7 +30,7 @@ def summarize_report(report: Report, width: int | None = None, *, is_for_author:
     if report.edit is not None and report.standing is not ClaimStatus.REFUTED:
         yield from format_list("Own properties", _describe_own_claims(report, report.edit.claims), width)
     if report.standing is not ClaimStatus.REFUTED:
-        yield from format_list("Properties", _count_results(report), width)
+        yield from format_list("Properties", _group_results(report), width)
     if report.standing.holds and not is_for_author:
         yield from format_list("Assumed", (fact.text for fact in report.assumptions), width)
     yield from format_list("Lost guarantees", report.losses, width)
@@ -64,16 +64,19 @@ def _describe_own_claims(report: Report, claims: Iterable[OwnClaim]) -> Iterator
         yield f"{own.name} ({'; '.join((wording.label('result', own.answer) + scope, *proofs))})"
 
 
-def _count_results(report: Report) -> Iterator[str]:
-    """Count the properties with each result, scope and caveat. The invariants that support a proof are left out."""
+def _group_results(report: Report) -> Iterator[str]:
+    """Name the properties with each result, scope and caveat. The invariants that support a proof are left out."""
     wording = load_brief_wording()
-    counts = Counter[str]()
+    groups: dict[str, list[str]] = {}
     for row in map(wording.apply, report.properties):
         if (row.kind, row.answer) != (INVARIANT, PROVED):
             answer = wording.label("result", row.answer)
             scope = f" for {row.where}" if row.where and row.answer != Result.WITNESSED.value else ""
-            counts[answer + scope + (f" ({row.remark})" if row.remark else "")] += 1
-    return (f"{number} {result}" for result, number in counts.items())
+            result = answer + scope + (f" ({row.remark})" if row.remark else "")
+            groups.setdefault(result, []).append(f"`{name_property(row.name)}`")
+    for result, (first, *others) in groups.items():
+        names = join_words((first, *others)) if len(others) < 2 else f"{first} and {len(others)} others"
+        yield f"{names}: {result}"
 
 
 def format_list(title: str, items: Iterable[Text], width: int | None = None) -> list[str]:

@@ -118,12 +118,17 @@ def test_version_4_certificate_holds(tmp_path: Path) -> None:
     assert (status, len(result["guarantees"])) == (0, 2)
 
 
-@pytest.mark.parametrize("name", ["report-v3", "report-v4", "report-v5", "report-v6", "report-v8", "report-v9"])
+@pytest.mark.parametrize("name", ["report-v3", "report-v4", "report-v5", "report-v6", "report-v8"])
 def test_report_holds_once_its_assets_are_released(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     html = read_fixture(name)
     monkeypatch.setitem(RELEASED_ASSETS, parse_report(html).report.made_by, _hash_assets(html))
     status, output = check_report(html, tmp_path)
     assert status == 0, output
+
+
+@pytest.mark.usefixtures("default_walks")
+def test_report_with_an_environment_holds_once_its_assets_are_released(tmp_path, monkeypatch) -> None:
+    test_report_holds_once_its_assets_are_released("report-v9", tmp_path, monkeypatch)
 
 
 def test_released_report_holds_although_its_unfinished_check_now_finishes(tmp_path: Path) -> None:

@@ -130,7 +130,7 @@ def _list_examples(protocol: Protocol, cases: Sequence[ScenarioResult]) -> str:
         ("the partition " if len(case.scenario.sides) > 1 else "") + describe_scenario(protocol, case.scenario)
         for case in cases[:3]
     )
-    return examples + (f" (and {len(cases) - 3} more)" if len(cases) > 3 else "")
+    return examples + (f", and in {format_count(len(cases) - 3, 'other case')}" if len(cases) > 3 else "")
 
 
 def _name_sides(winners: tuple[int, ...]) -> str:

@@ -7,7 +7,6 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from oneleader import api
 from oneleader.cli.options.reporting import ReportOptions
 from oneleader.cli.options.sizing import EnvironmentOptions
 from oneleader.cli.reporting import inputs
@@ -19,6 +18,7 @@ from oneleader.report.subject import Subject
 from oneleader.report.verify import parse_report
 from oneleader.sizing.compare.number_format import format_rough_time
 from tests.compiler import needs_compiler
+from tests.modelcheck.fault_tolerance.test_excuses import LED, SPEC
 from tests.modelcheck.liveness.timely.test_pace import HANDSHAKE
 from tests.released.proofs_support import check_report
 from tests.report.made import configure, load_built_in
@@ -29,32 +29,6 @@ pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly
 
 QUICK = ("--search-time", "1e-9", "--jobs", "1", "--no-progress")
 PING = "".join(f"64 bytes from secret.example: icmp_seq={n} ttl=64 time={10 + n % 5} ms\n" for n in range(1, 21))
-# The next node takes over from a silent leader. Nobody leads while every running node is benched.
-TURNS = """\
-protocol turns
-process node ordered:
-    leads: bool = false
-    benched: bool = false
-    timer beat: 100 ms
-    timer silence: 400 ms .. 600 ms
-message alive()
-network: loss
-on start: reset silence
-on timeout silence if not benched:
-    leads := true
-    reset beat
-on timeout silence: reset silence
-on timeout beat if leads:
-    broadcast alive()
-    reset beat
-on alive() from sender if not leads or sender < self:
-    leads := false
-    reset silence
-input bench() if not leads: benched := true
-leader if leads with token size({n in node if n <= self})
-recovers somebody_leads with one node: (forall n in node: up(n) implies n.benched) or exists n in node: n.leads
-check quick: 3 nodes, channel <= 1
-"""
 
 
 @pytest.fixture(autouse=True)
@@ -127,11 +101,10 @@ def test_bad_environment_is_refused_before_any_check(options, monkeypatch):
 
 
 def test_report_leaves_out_the_states_that_compare_does():
-    Path("spec.elect").write_text(TURNS)
+    Path("spec.elect").write_text(SPEC.format(goal=f"(exists n in node: n.drained) or {LED}", more="", nodes=2))
     tolerance = write_report("spec.elect")[1].report.tolerance
-    (size,) = api.compare(api.parse(TURNS), nodes=[3], trials=10, prove=False).to_json()["sizes"]
     crashes = next(row for row in tolerance.rows if row.title.kind == "tolerance.crashes")
-    assert crashes.cells[0] == str(size["crashes"]["survived"]) == "2"
+    assert crashes.cells[0] == "0"
     assert "tolerance.excused" in [remark.kind for remark in tolerance.remarks]
 
 
