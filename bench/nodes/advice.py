@@ -22,7 +22,6 @@ from bench.nodes.trials import STOP, run_trial
 from bench.support.measure import ROOT, describe_machine
 from oneleader import api
 from oneleader.runtime.configuration.durations import parse_duration_range
-from oneleader.runtime.node import NotParticipatingError
 from tests.chaos.proxy import Link
 from tests.support.ports import free_ports
 
@@ -128,9 +127,10 @@ async def serve(config: str, package: Path | None) -> None:
     """Run a node that logs the end of each leadership block. That of a `package` is preferred if it is the first."""
     if package is not None:
         sys.path.insert(0, str(package.parent))
-    async with import_module(PACKAGE if package is None else package.name).AsyncElection(config) as election:
+    module = import_module(PACKAGE if package is None else package.name)
+    async with module.AsyncElection(config) as election:
         if package is not None and Path(config).parent.name == str(PREFERRED):
-            await _prefer(election)
+            await _prefer(election, module.NotParticipatingError)
         async for term in election.leadership():
             async with term:
                 try:
@@ -139,9 +139,9 @@ async def serve(config: str, package: Path | None) -> None:
                     print(INTERRUPTED.decode(), end="", flush=True)
 
 
-async def _prefer(election: Any) -> None:
+async def _prefer(election: Any, refusal: type[Exception]) -> None:
     while True:
-        with contextlib.suppress(NotParticipatingError):  # A node refuses inputs until it has joined its cluster.
+        with contextlib.suppress(refusal):  # A node refuses inputs until it has joined its cluster.
             await election.inputs.prefer(True)
             return
         await asyncio.sleep(0.1)
@@ -160,6 +160,8 @@ async def _start(environment: Environment, timers: Timers, package: Path | None)
 
     def command(folder: Path, me: int, own_ports: Sequence[int], reach: Callable[[int, int], int]) -> list[str]:
         *_, config = plain.command(folder, me, own_ports, reach)
+        if package is not None:  # Its nodes keep what inputs have set, so by default they wait for `init`.
+            Path(config).write_text(f'bootstrap = "all"\n{Path(config).read_text("utf-8")}', "utf-8")
         return [
             sys.executable,
             "-m",

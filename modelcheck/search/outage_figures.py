@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import replace
+from functools import cached_property
 from statistics import median_low
 
 from oneleader.modelcheck.liveness.results import OutageTimes, TimelyResult
@@ -50,9 +51,17 @@ class OutageFigures:
         """The timer for which a slow recovery has waited, or an empty string."""
         return self.times.timer if self.is_slow else ""
 
-    @property
+    @cached_property
     def node_failovers(self) -> tuple[int, ...]:
-        return self.first.node_failovers if self.first is not None and self.failovers else ()
+        """The times from a crash until a generated node has a lease. They are measured on first use."""
+        if self.first is None or not self.failovers:
+            return ()
+        leader = self.first.model.protocol.leader
+        if leader is None or leader.confirmed_by is None:
+            return ()
+        from oneleader.modelcheck.liveness.timely.node_failovers import measure_node_failovers
+
+        return measure_node_failovers(self.first.model, leader.kind, leader.confirmed_by.timer)
 
     @property
     def node_failover(self) -> int | None:
