@@ -18,6 +18,7 @@ HUNK_SEPARATOR = "@@\n"
 CONFLICTS = {
     ("full_disk", "preferred"): "both change the guard of `on take_over`",
     ("full_disk", "witness"): "both change the guard of `on take_over`",
+    ("preferred", "up_to_date"): "a preferred node whose data is behind would keep deposing the leader in vain",
     ("preferred", "witness"): "both change the guard of `on take_over`",
     ("rejections", "up_to_date"): "both change how a node answers `request_vote`",
     ("up_to_date", "zones"): "both change the sizes in `check quick`",
@@ -28,11 +29,7 @@ WARNINGS = {
         f"{voter} together with application data can leave a majority without a leader: if it has newer data than "
         "the other survivor, it refuses its vote and cannot lead itself"
     )
-    for pair, voter in (
-        (("up_to_date", "witness"), "a witness"),
-        (("full_disk", "up_to_date"), "a benched node"),
-        (("preferred", "up_to_date"), "a benched node"),
-    )
+    for pair, voter in ((("up_to_date", "witness"), "a witness"), (("full_disk", "up_to_date"), "a benched node"))
 }
 
 

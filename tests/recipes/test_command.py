@@ -61,7 +61,7 @@ def test_bad_input_names_a_valid_recipe(tmp_path, spec, recipes):
     assert not list(tmp_path.iterdir())
 
 
-@pytest.mark.parametrize("recipe", ["witness", "full_disk", "preferred"])
+@pytest.mark.parametrize("recipe", ["witness", "full_disk"])
 def test_voter_that_cannot_lead_gets_a_warning_with_data(tmp_path, recipe):
     done = copy_with(tmp_path, f"{recipe},up_to_date")
     assert done.returncode == 0
