@@ -54,7 +54,7 @@ def _read_environment(request: ReportOptions) -> Environment:
     if request.timers and request.config is not None:
         fail(f"--timer cannot be combined with --config; set the duration under [timers] in {request.config}")
     with exit_on_error():
-        delays = None if request.round_trips is None else read_delays(request.round_trips)
+        delays = None if request.round_trips is None else read_delays(request.round_trips, request.delay)
     measured = delays if isinstance(delays, Empirical) else None
     return Environment(
         zones=tuple(map(split_numbers, request.zones)),
