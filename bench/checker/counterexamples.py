@@ -1,8 +1,9 @@
 """Measure the time until `check`, with empty caches, shows the run of a bug.
 
-A liveness bug names its fix in a comment. Both are checked, and the fix must show no run. A bug in a
-folder whose name ends in `outages` also counts if `check` names a slow recovery, endless messages or broken links, or a
-needless election that the fix does not have.
+A liveness bug names its fix in a comment. Both are checked, and the fix must show no run. A bug in
+`held_out_bugs`, or in a folder whose name ends in `outages`, also counts if `check` names a slow recovery, endless
+messages, broken links or a needless election that the fix does not have. A bug with the comment `# Violates:` is a
+safety bug, and counts only by its run.
 """
 
 import argparse
@@ -27,6 +28,7 @@ OUTAGES = (
     ),
 )
 LATER_OUTAGES = tuple(sorted((LIVENESS_BUGS / "later_outages").glob("*.elect")))
+HELD_OUT_BUGS = ROOT / "bench/specs/held_out_bugs"
 SYMPTOMS = {
     "waiting for the timer": "slow recovery",
     "answer each other": "endless messages",
@@ -37,6 +39,7 @@ NEEDLESS_ELECTIONS = {
     "deposed if an old leader": "late messages",
     "deposed if a failover": "slow failover",
 }
+FINDINGS = SYMPTOMS | NEEDLESS_ELECTIONS
 FIX = re.compile(r"^# Fix: (\S+)$", re.MULTILINE)
 GOAL_SECONDS, OUTAGE_GOAL_SECONDS, GOAL_SHARE = 15.0, 10.0, 0.9
 CHART_START = re.compile(r" {0,3}1 {2,}\S|[ │]+│ +at the start")
@@ -48,8 +51,8 @@ def read_run(line: str) -> str:
 
 
 def read_finding(line: str, harmless: Container[str] = ()) -> str:
-    """Return the finding in a line, unless it is one of the `harmless` needless elections."""
-    symptoms = SYMPTOMS | {text: name for text, name in NEEDLESS_ELECTIONS.items() if text not in harmless}
+    """Return the finding in a line, unless it is one of the `harmless` ones."""
+    symptoms = {text: name for text, name in FINDINGS.items() if text not in harmless}
     return read_run(line) or next((f"no, but {name}" for text, name in symptoms.items() if text in line), "")
 
 
@@ -59,16 +62,20 @@ def find_fix(spec: Path) -> Path | None:
     return None if match is None else ROOT / match[1]
 
 
+def is_safety_bug(spec: Path) -> bool:
+    return "\n# Violates: " in spec.read_text(encoding="utf-8")
+
+
 def time_run(spec: Path, options: Sequence[str], limit_seconds: float, read: Callable[[str], str] = read_run) -> Timing:
     return wait_for_answer([*ONELEADER, "check", *options], spec.read_text(encoding="utf-8"), read, limit_seconds)
 
 
 def check_fix(fix: Path, limit_seconds: float) -> tuple[bool, set[str]]:
-    """Return whether a fix gets a false alarm, and its needless elections, which say nothing about the bug."""
+    """Return whether a fix gets a false alarm, and its findings, which say nothing about the bug."""
     harmless: set[str] = set()
 
     def read(line: str) -> str:
-        harmless.update(text for text in NEEDLESS_ELECTIONS if text in line)
+        harmless.update(text for text in FINDINGS if text in line)
         return read_run(line)
 
     return bool(time_run(fix, [], limit_seconds, read).answer), harmless
@@ -77,13 +84,17 @@ def check_fix(fix: Path, limit_seconds: float) -> tuple[bool, set[str]]:
 def measure_group(title: str, specs: Sequence[Path], limit_seconds: float) -> bool:
     """Print a table for some specs, and return whether they meet the goal."""
     print(f"\n| {title} | Run shown | Wall time | CPU time |\n|---|---|--:|--:|")
-    is_outage = all(spec.parent.name.endswith("outages") or spec in OUTAGES for spec in specs)
+    is_outage = all(
+        spec.parent.name.endswith("outages") or spec in OUTAGES or spec.resolve().parent == HELD_OUT_BUGS
+        for spec in specs
+    )
     goal_seconds = OUTAGE_GOAL_SECONDS if is_outage else GOAL_SECONDS
     fixes = {fix: check_fix(fix, limit_seconds) for fix in dict.fromkeys(filter(None, map(find_fix, specs)))}
     quick_count = 0
     for spec in specs:
         harmless = NEEDLESS_ELECTIONS if (fix := find_fix(spec)) is None else fixes[fix][1]
-        timing = time_run(spec, [], limit_seconds, partial(read_finding, harmless=harmless) if is_outage else read_run)
+        read = partial(read_finding, harmless=harmless) if is_outage and not is_safety_bug(spec) else read_run
+        timing = time_run(spec, [], limit_seconds, read)
         quick_count += bool(timing.answer) and timing.wall_seconds <= goal_seconds
         shown = timing.answer or "no"
         print(f"| `{spec.stem}` | {shown} | {timing.wall_seconds:.1f} s | {timing.cpu_seconds:.1f} s |", flush=True)
