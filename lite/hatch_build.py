@@ -22,8 +22,8 @@ PACKAGE = "oneleader_lite"
 SOURCES = {"runtime": "runtime", "generated": "generated", "locks": "oneleader/locks"}
 """The directory of each subpackage in the repository."""
 OMITTED = ("generated/raft/", "locks/command.py")
-DOCUMENTED = ("application", "testing")
-"""The packages within the runtime that define public classes, and so keep their docstrings."""
+DOCUMENTED = ("node/api", "node/application", "node/term", "hosting/election", "hosting/threads", "testing")
+"""The parts of the runtime's packages that define public classes, and so keep their docstrings."""
 INIT = Template('''"""Oneleader's locks, jobs and default election. Each name is imported on first use."""
 
 import importlib
@@ -87,7 +87,11 @@ def collect_files(repository: Path) -> dict[str, str]:
         files |= {f"{subpackage}/{path}": text for path, text in relocate_modules(repository / directory, PACKAGE)}
     files |= {path: strip_comments(text) for path, text in files.items() if path.startswith("runtime/")}
     for path, text in files.items():
-        if path.startswith("runtime/") and path.count("/") > 1 and path.split("/")[1] not in DOCUMENTED:
+        if (
+            path.startswith("runtime/")
+            and path.count("/") > 1
+            and not path.removeprefix("runtime/").startswith(DOCUMENTED)
+        ):
             files[path] = strip_docstrings(text)
     return {path: text for path, text in files.items() if not path.startswith(OMITTED)}
 

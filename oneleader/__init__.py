@@ -19,15 +19,15 @@ if TYPE_CHECKING:
     from oneleader.locks.lock import Lease as Lease
     from oneleader.locks.lock import Lock as Lock
     from oneleader.locks.lock import LockLostError as LockLostError
-    from oneleader.runtime.config import ConfigError as ConfigError
+    from oneleader.runtime.configuration.reading import ConfigError as ConfigError
     from oneleader.runtime.coordination.service import RejectedError as RejectedError
     from oneleader.runtime.coordination.service import UnavailableError as UnavailableError
-    from oneleader.runtime.node import Node as Node
-    from oneleader.runtime.node import NodeFailedError as NodeFailedError
-    from oneleader.runtime.node import NotParticipatingError as NotParticipatingError
-    from oneleader.runtime.node import Snapshot as Snapshot
-    from oneleader.runtime.term import Term as Term
-    from oneleader.runtime.threads import Leading as Leading
+    from oneleader.runtime.hosting.threads import Leading as Leading
+    from oneleader.runtime.node.api import Node as Node
+    from oneleader.runtime.node.api import NodeFailedError as NodeFailedError
+    from oneleader.runtime.node.api import NotParticipatingError as NotParticipatingError
+    from oneleader.runtime.node.api import Snapshot as Snapshot
+    from oneleader.runtime.node.term import Term as Term
     from oneleader.runtime.transport.tls import TlsFiles as TlsFiles
 
 __version__ = "0.10.0"
@@ -40,20 +40,20 @@ _EXPORTS = {
     "Claim": "oneleader.locks.jobs",
     "ClaimLostError": "oneleader.locks.claim_client",
     "ClockSkewError": "oneleader.locks.claim_client",
-    "ConfigError": "oneleader.runtime.config",
+    "ConfigError": "oneleader.runtime.configuration.reading",
     "Election": "oneleader.generated.production",
-    "Leading": "oneleader.runtime.threads",
+    "Leading": "oneleader.runtime.hosting.threads",
     "Lease": "oneleader.locks.lock",
     "Lock": "oneleader.locks.lock",
     "LockLostError": "oneleader.locks.lock",
-    "Node": "oneleader.runtime.node",
-    "NodeFailedError": "oneleader.runtime.node",
-    "NotParticipatingError": "oneleader.runtime.node",
+    "Node": "oneleader.runtime.node.api",
+    "NodeFailedError": "oneleader.runtime.node.api",
+    "NotParticipatingError": "oneleader.runtime.node.api",
     "Once": "oneleader.locks.jobs",
     "RejectedError": "oneleader.runtime.coordination.service",
     "Skip": "oneleader.locks.jobs",
-    "Snapshot": "oneleader.runtime.node",
-    "Term": "oneleader.runtime.term",
+    "Snapshot": "oneleader.runtime.node.api",
+    "Term": "oneleader.runtime.node.term",
     "TlsFiles": "oneleader.runtime.transport.tls",
     "UnavailableError": "oneleader.runtime.coordination.service",
 }

@@ -13,7 +13,7 @@ from oneleader.modelcheck.semantics.initial_states import (
     require_satisfiable,
 )
 from oneleader.runtime.configuration.given import GivenValue, GivenValues
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.spec.protocol import GivenConstraint, Protocol, Variable
 from oneleader.spec.types import BoolType, EnumType, IntType, NatType, Value
 

@@ -21,8 +21,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final, Protocol
 
+from oneleader.runtime.node.term import CURRENT_TERM
 from oneleader.runtime.persistence.sqlite_version import require_supported_sqlite
-from oneleader.runtime.term import CURRENT_TERM
 
 log = logging.getLogger("oneleader")
 

@@ -39,7 +39,7 @@ def test_every_source_directory_is_a_package():
 FORBIDDEN_IMPORTS = (
     ("modelcheck/search/schedule/checks.py", "oneleader.cli.output.console"),
     ("modelcheck/semantics/model.py", "oneleader.modelcheck.search.schedule.checks"),
-    ("addons/export/tla/module.py", "oneleader.runtime.node"),
+    ("addons/export/tla/module.py", "oneleader.runtime.node.api"),
     ("api/checking.py", "oneleader.addons.diff.search"),
     ("modelcheck/search/safety/engines.py", "oneleader.modelcheck.search.schedule.plan"),
     ("modelcheck/source_check/text/expressions.py", "oneleader.spec.protocol"),

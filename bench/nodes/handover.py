@@ -25,10 +25,10 @@ from bench.nodes.members import DEFAULT_TIMERS, oneleader, start_cluster
 from bench.support.measure import describe_machine
 from bench.support.tables import document, markdown_table
 from oneleader.generated.production.node import PROCESS
-from oneleader.runtime import main as node_main
-from oneleader.runtime.leadership.change_notifier import ChangeNotifier
-from oneleader.runtime.replica import Replica
-from oneleader.runtime.storage import Storage
+from oneleader.runtime.cli import main as node_main
+from oneleader.runtime.node.leadership.change_notifier import ChangeNotifier
+from oneleader.runtime.persistence.storage import Storage
+from oneleader.runtime.replica.replica import Replica
 from oneleader.runtime.transport.tcp import TcpTransport
 from tests.support.ports import free_ports
 

@@ -22,7 +22,7 @@ from bench.nodes.members import etcd, etcd_version, start_cluster
 from bench.support.measure import ROOT, describe_machine, run_interleaved
 from bench.support.tables import RESULTS, markdown_table, replace_block
 from oneleader.spec.builtin import list_builtin_specs
-from tests.runtime.application.package_support import write_package
+from tests.runtime.node.application.package_support import write_package
 from tests.support.ports import free_ports
 
 COMMAND = "python -m bench.nodes.register"

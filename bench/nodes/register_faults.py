@@ -18,8 +18,8 @@ from bench.nodes.applications import Cluster
 from bench.nodes.linearizability import Operation, find_violation
 from bench.nodes.register import CLIENTS, PAGE, SPEC
 from bench.support.tables import markdown_table, replace_block
-from tests.runtime.application.package_support import write_package
-from tests.runtime.application.register_support import SUPPORT
+from tests.runtime.node.application.package_support import write_package
+from tests.runtime.node.application.register_support import SUPPORT
 
 COMMAND = "python -m bench.nodes.register_faults"
 FAULTS = (

@@ -22,10 +22,10 @@ from bench.support.lease_store import Write
 from oneleader.generated.lease.client import PROCESS
 from oneleader.generated.lease.lock_service import PROCESS as LOCK_SERVICE
 from oneleader.generated.lease.storage import PROCESS as STORAGE
-from oneleader.runtime.config import read_config, settings_of
-from oneleader.runtime.node import Node, open_node
-from oneleader.runtime.process import Process
-from oneleader.runtime.trace import record_trace
+from oneleader.runtime.configuration.reading import read_config, settings_of
+from oneleader.runtime.node.api import Node, open_node
+from oneleader.runtime.protocol.process import Process
+from oneleader.runtime.replica.trace import record_trace
 from oneleader.runtime.transport.addresses import parse_address
 
 KINDS: dict[str, Process[Any, Any]] = {"client": PROCESS, "lock_service": LOCK_SERVICE, "storage": STORAGE}

@@ -55,7 +55,7 @@ def _render_init(protocol: Protocol, runtime: str) -> str:
     summary = fill_docstring(protocol.name + description, MAX_DOCSTRING_COLUMNS)
     modules, listed = _list_processes(protocol)
     errors = REGISTER_EXPORTS if has_register(protocol) else ()
-    error_import = f"from {runtime}.register.errors import {', '.join(errors)}" if errors else ""
+    error_import = f"from {runtime}.protocol.register.errors import {', '.join(errors)}" if errors else ""
     return f'''"""{summary}
 
 Generated from {source_name(protocol)} by Oneleader."""
@@ -66,13 +66,13 @@ from dataclasses import dataclass
 from typing import Any, Literal
 
 from . import {", ".join(modules)}
-from {runtime}.process import Process
-from {runtime}.config import ConfigError
-from {runtime}.election import BaseAsyncElection, BaseAsyncInputs, BaseElection, BaseInputs
-from {runtime}.node import Node, NodeFailedError, NotParticipatingError, Snapshot
+from {runtime}.protocol.process import Process
+from {runtime}.configuration.reading import ConfigError
+from {runtime}.hosting.election import BaseAsyncElection, BaseAsyncInputs, BaseElection, BaseInputs
+from {runtime}.node.api import Node, NodeFailedError, NotParticipatingError, Snapshot
 {error_import}
-from {runtime}.term import Term
-from {runtime}.threads import Leading
+from {runtime}.node.term import Term
+from {runtime}.hosting.threads import Leading
 
 __all__ = [{", ".join(f'"{name}"' for name in sorted((*EXPORTS, *errors)))}]
 
@@ -125,7 +125,7 @@ Generated from {source_name(protocol)} by Oneleader."""
 import sys
 
 from . import {", ".join(modules)}
-from {runtime}.main import main
+from {runtime}.cli.main import main
 
 
 def run() -> int:

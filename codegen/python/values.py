@@ -55,7 +55,7 @@ def format_process_type(type_: types.Type) -> str | None:
 
 
 def format_accepted_values(type_: types.Type) -> str:
-    """Return the source of the values that an input's argument accepts. See `runtime.process.Accepted`."""
+    """Return the source of the values that an input's argument accepts. See `runtime.protocol.process.Accepted`."""
     match type_:
         case types.OptionType(inner):
             return f"{format_accepted_values(inner).removesuffix(')')} None)"

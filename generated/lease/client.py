@@ -15,8 +15,8 @@ from __future__ import annotations
 
 import msgspec
 
-from oneleader.runtime.process import Everyone, Process, Timer
-from oneleader.runtime.steps import Step, Turn, within
+from oneleader.runtime.protocol.process import Everyone, Process, Timer
+from oneleader.runtime.protocol.steps import Step, Turn, within
 
 from .messages import (
     KINDS,

@@ -15,8 +15,8 @@ from __future__ import annotations
 
 import msgspec
 
-from oneleader.runtime.process import Everyone, Process
-from oneleader.runtime.steps import Step, Turn
+from oneleader.runtime.protocol.process import Everyone, Process
+from oneleader.runtime.protocol.steps import Step, Turn
 
 from .messages import KINDS, MESSAGES, PROTOCOL, SPEC_NAMES, SPEC_SHA256, Message, Write
 

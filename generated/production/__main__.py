@@ -4,7 +4,7 @@ Generated from production.elect by Oneleader."""
 
 import sys
 
-from oneleader.runtime.main import main
+from oneleader.runtime.cli.main import main
 
 from . import node
 

@@ -7,12 +7,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from oneleader.runtime.config import ConfigError
-from oneleader.runtime.election import BaseAsyncElection, BaseAsyncInputs, BaseElection, BaseInputs
-from oneleader.runtime.node import Node, NodeFailedError, NotParticipatingError, Snapshot
-from oneleader.runtime.process import Process
-from oneleader.runtime.term import Term
-from oneleader.runtime.threads import Leading
+from oneleader.runtime.configuration.reading import ConfigError
+from oneleader.runtime.hosting.election import BaseAsyncElection, BaseAsyncInputs, BaseElection, BaseInputs
+from oneleader.runtime.hosting.threads import Leading
+from oneleader.runtime.node.api import Node, NodeFailedError, NotParticipatingError, Snapshot
+from oneleader.runtime.node.term import Term
+from oneleader.runtime.protocol.process import Process
 
 from . import node
 

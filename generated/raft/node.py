@@ -16,8 +16,8 @@ from __future__ import annotations
 
 import msgspec
 
-from oneleader.runtime.process import Confirmation, Everyone, Process, Rejoining, Timer
-from oneleader.runtime.steps import Step, Turn
+from oneleader.runtime.protocol.process import Confirmation, Everyone, Process, Rejoining, Timer
+from oneleader.runtime.protocol.steps import Step, Turn
 
 from .messages import (
     KINDS,

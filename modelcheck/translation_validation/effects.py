@@ -75,7 +75,7 @@ class Effects:
     def apply_method(
         self, setting: Setting, now: ObjectValue, method: str, given: Sequence[Value], path: Term, node: ast.AST
     ) -> Term:
-        """Apply a method of `runtime.steps.Turn` under a path condition, and return the condition for continuing."""
+        """Apply a method of the runtime's `Turn` under a path condition, and return the condition for continuing."""
         match method, given:
             case "send", [StringValue(kind), to, MessageValue() as message] if kind in setting.processes:
                 self.change(node)

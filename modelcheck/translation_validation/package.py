@@ -18,12 +18,12 @@ TESTING = "testing.py"
 PREDECESSOR = "predecessor.py"
 """The module that describes the spec this one upgrades. It is not involved in any step."""
 INIT_IMPORTS = {
-    "config": ("ConfigError",),
-    "election": ("BaseAsyncElection", "BaseAsyncInputs", "BaseElection", "BaseInputs"),
-    "node": ("Node", "NodeFailedError", "NotParticipatingError", "Snapshot"),
-    "process": ("Process",),
-    "term": ("Term",),
-    "threads": ("Leading",),
+    "configuration.reading": ("ConfigError",),
+    "hosting.election": ("BaseAsyncElection", "BaseAsyncInputs", "BaseElection", "BaseInputs"),
+    "node.api": ("Node", "NodeFailedError", "NotParticipatingError", "Snapshot"),
+    "protocol.process": ("Process",),
+    "node.term": ("Term",),
+    "hosting.threads": ("Leading",),
 }
 """The names that `__init__.py` imports from each runtime module."""
 INIT_EXPORTS = (
@@ -54,7 +54,7 @@ def check_package(
     yield from (f"{file} is not read as UTF-8 by Python" for file, text in texts.items() if not _is_utf8(text))
     listed = {kind.name: names[kind.name].module.removesuffix(".py") for kind in protocol.kinds}
     if MAIN in texts and not _is_main(texts[MAIN], listed, runtime):
-        yield f"{MAIN} does more than run {', '.join(listed)} with {runtime}.main"
+        yield f"{MAIN} does more than run {', '.join(listed)} with {runtime}.cli.main"
     if TESTING in optional & {*texts} and not _is_testing(texts[TESTING], runtime):
         yield f"{TESTING} does more than define the test clusters"
     if _parse_body(texts.get(INIT, "")) != [] and not _is_init(texts[INIT], protocol, names, listed, runtime):
@@ -110,7 +110,7 @@ def run() -> int:
 if __name__ == "__main__":
     sys.exit(run())
 """
-    imports = [":sys:", f"{runtime}.main:main:", *(f".:{name}:" for name in modules.values())]
+    imports = [":sys:", f"{runtime}.cli.main:main:", *(f".:{name}:" for name in modules.values())]
     return _is_module(_parse_body(text) or [], imports, expected)
 
 
@@ -165,7 +165,7 @@ class Election(BaseElection[Inputs, Outputs]):
         *(f".:{name}:" for name in modules.values()),
     ]
     imports += [f"{runtime}.{module}:{name}:" for module, listed in INIT_IMPORTS.items() for name in listed]
-    imports += [f"{runtime}.register.errors:{name}:" for name in errors]
+    imports += [f"{runtime}.protocol.register.errors:{name}:" for name in errors]
     imports += [f"{module}:{name}:" for name, module in ANNOTATION_IMPORTS.items() if name in used]
     return _is_module(body, imports, expected)
 

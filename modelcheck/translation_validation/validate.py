@@ -3,7 +3,7 @@
 The proof covers each event of each process type, at a fixed number of processes, for every state and message. The
 generated function must raise `Impossible` exactly when the spec's step fails. Otherwise it must reach the same
 state, send the same messages in the same order to each receiver, and report the same last operation on each timer.
-The validator shares no code with the generator. It trusts Python and `runtime.steps`.
+The validator shares no code with the generator. It trusts Python and `runtime.protocol.steps`.
 """
 
 from __future__ import annotations

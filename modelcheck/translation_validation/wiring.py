@@ -365,8 +365,17 @@ def _check_constant(constants: Mapping[str, ast.expr], name: str, expected: str)
 
 
 RUNTIME = {
-    "process": ("Confirmation", "Everyone", "Given", "Process", "Rejoining", "Timer", "given_to"),
-    "steps": ("Impossible", "Step", "Turn", "natural", "optional_natural", "optional_within", "replaced", "within"),
+    "protocol.process": ("Confirmation", "Everyone", "Given", "Process", "Rejoining", "Timer", "given_to"),
+    "protocol.steps": (
+        "Impossible",
+        "Step",
+        "Turn",
+        "natural",
+        "optional_natural",
+        "optional_within",
+        "replaced",
+        "within",
+    ),
 }
 """The names that a generated module may import from each runtime module."""
 PREDECESSORS = "PREDECESSORS"

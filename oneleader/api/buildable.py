@@ -9,10 +9,10 @@ from oneleader.api.errors import InputError
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.package import generate_package
-from oneleader.runtime.config import ConfigError
 from oneleader.runtime.configuration.durations import TimerConflictError
+from oneleader.runtime.configuration.reading import ConfigError
 from oneleader.runtime.configuration.timing import check_defaults
-from oneleader.runtime.process import Process
+from oneleader.runtime.protocol.process import Process
 from oneleader.spec.analysis.upgrade import SpecChange
 from oneleader.spec.protocol import Protocol
 

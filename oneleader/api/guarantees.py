@@ -20,7 +20,7 @@ from oneleader.modelcheck.proof.trusted.runtime_models.membership_roles import f
 from oneleader.modelcheck.proof.trusted.runtime_models.roles import find_token_variable
 from oneleader.modelcheck.proof.trusted.runtime_models.spec_queries import changes_members
 from oneleader.modelcheck.proof.trusted.runtime_models.term_skipping import list_skipped_variables
-from oneleader.runtime.register.layout import BUILT_IN_IDENTITY, match_layout
+from oneleader.runtime.protocol.register.layout import BUILT_IN_IDENTITY, match_layout
 from oneleader.spec.analysis.identity import identity
 from oneleader.spec.protocol import OnInput, Protocol
 

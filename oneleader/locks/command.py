@@ -17,9 +17,9 @@ from collections.abc import Callable, Iterator, Mapping
 
 from oneleader.locks.jobs import Once
 from oneleader.locks.lock import Lock, LockLostError
-from oneleader.runtime.supervision.guardian import has_terminal
-from oneleader.runtime.supervision.process_inheritance import IGNORED_BY_PYTHON
-from oneleader.runtime.supervision.process_tree import (
+from oneleader.runtime.hosting.supervision.guardian import has_terminal
+from oneleader.runtime.hosting.supervision.process_inheritance import IGNORED_BY_PYTHON
+from oneleader.runtime.hosting.supervision.process_tree import (
     FORWARDED_SIGNALS,
     STOP_SIGNALS,
     Command,
@@ -28,7 +28,7 @@ from oneleader.runtime.supervision.process_tree import (
     replace_handlers,
     suspend_process,
 )
-from oneleader.runtime.supervision.stop_requests import StopRequests
+from oneleader.runtime.hosting.supervision.stop_requests import StopRequests
 
 log = logging.getLogger("oneleader")
 

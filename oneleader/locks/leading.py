@@ -12,7 +12,7 @@ from typing import Protocol, TypeVar
 
 from oneleader.locks.reentry import record_hold
 from oneleader.locks.termination import Block, CreateBlock
-from oneleader.runtime.supervision.service import await_work, refuse_coroutine
+from oneleader.runtime.hosting.supervision.service import await_work, refuse_coroutine
 
 log = logging.getLogger("oneleader")
 

@@ -30,9 +30,9 @@ from oneleader.runtime.coordination.redis import MAX_RENEWAL_INTERVAL_SECONDS, R
 from oneleader.runtime.coordination.service import Grant, LockService, RejectedError
 from oneleader.runtime.coordination.transport import CoordinationTransport
 from oneleader.runtime.coordination.urls import LockUrl
-from oneleader.runtime.process import Name, Process, Timer
-from oneleader.runtime.replica import Replica, World
-from oneleader.runtime.storage import MemoryStorage
+from oneleader.runtime.persistence.storage import MemoryStorage
+from oneleader.runtime.protocol.process import Name, Process, Timer
+from oneleader.runtime.replica.replica import Replica, World
 
 log = logging.getLogger("oneleader")
 

@@ -20,7 +20,7 @@ from oneleader.locks.reentry import identify_store, record_hold, would_wait_for_
 from oneleader.locks.standing import get_standing
 from oneleader.runtime.coordination.addresses import ClientSettings
 from oneleader.runtime.coordination.urls import parse_lock_url
-from oneleader.runtime.supervision.service import AsyncService, Service, is_async
+from oneleader.runtime.hosting.supervision.service import AsyncService, Service, is_async
 from oneleader.runtime.transport.tls import TlsFiles
 
 DEFAULT_TTL_SECONDS = 10.0

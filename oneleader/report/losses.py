@@ -9,7 +9,7 @@ from oneleader.api.generability import find_generation_obstacle
 from oneleader.api.guarantees import Standing, check_spec_obligations, describe_losses, rate_guarantees
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.report.model import Baseline, Statement, state
-from oneleader.runtime.register.layout import BUILT_IN_IDENTITY
+from oneleader.runtime.protocol.register.layout import BUILT_IN_IDENTITY
 from oneleader.spec.analysis.identity import identity
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Protocol

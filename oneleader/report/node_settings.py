@@ -18,7 +18,7 @@ from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.runtime.configuration.given import GivenValues
 from oneleader.runtime.configuration.lease_terms import LeaseTerms
 from oneleader.runtime.configuration.member_names import number_members
-from oneleader.runtime.process import Timer
+from oneleader.runtime.protocol.process import Timer
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
@@ -90,7 +90,9 @@ class Deployment:
 
 def read_node_settings(path: Path) -> NodeSettings:
     """Return what the `RELEVANT_KEYS` of a configuration file say. Raises ConfigError."""
-    from oneleader.runtime.config import read_config  # It is slow to import, and most reports have no configuration.
+    from oneleader.runtime.configuration.reading import (
+        read_config,  # It is slow to import, and most reports have no configuration.
+    )
 
     config = read_config(path, node="")
     return NodeSettings(
@@ -121,8 +123,8 @@ def resolve_deployment(
     Raises:
         ConfigError: Such a node would refuse to start.
     """
-    from oneleader.runtime.config import Config, settings_of
     from oneleader.runtime.configuration.first_start import can_start_from_clock
+    from oneleader.runtime.configuration.reading import Config, settings_of
 
     leading = protocol.kinds[0].name if protocol.leader is None else protocol.leader.kind
     with load_modules(protocol, files) as modules:

@@ -1,1 +1,1 @@
-"""The options and subcommands of a generated package's command line, whose entry point is `runtime.main`."""
+"""The options and subcommands of a generated package's command line, whose entry point is `main`."""

@@ -13,13 +13,18 @@ from typing import Any
 import msgspec
 
 from oneleader.runtime.base.terminal import print_fitted
-from oneleader.runtime.config import ConfigError, Settings, load_settings
 from oneleader.runtime.configuration.durations import DurationError, parse_duration
-from oneleader.runtime.execution.input_arguments import list_signatures
-from oneleader.runtime.process import Process
-from oneleader.runtime.services.application import NOT_PARTICIPATING, InputRequest, ProgressRequest, WatchRequest
-from oneleader.runtime.services.control_socket import MAX_REQUEST_BYTES, REQUEST_TOO_LONG, connect_to_node
-from oneleader.runtime.services.members import DONE, FAILED, INTERRUPTED, REFUSED, add_node_arguments
+from oneleader.runtime.configuration.reading import ConfigError, Settings, load_settings
+from oneleader.runtime.hosting.services.application import (
+    NOT_PARTICIPATING,
+    InputRequest,
+    ProgressRequest,
+    WatchRequest,
+)
+from oneleader.runtime.hosting.services.control_socket import MAX_REQUEST_BYTES, REQUEST_TOO_LONG, connect_to_node
+from oneleader.runtime.hosting.services.members import DONE, FAILED, INTERRUPTED, REFUSED, add_node_arguments
+from oneleader.runtime.protocol.process import Process
+from oneleader.runtime.replica.input_arguments import list_signatures
 
 Processes = Mapping[str, Process[Any, Any]]
 OnSuccess = Callable[[dict[str, Any]], None]

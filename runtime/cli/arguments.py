@@ -7,12 +7,12 @@ from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
+from oneleader.runtime.base.version import RUNTIME_VERSION
 from oneleader.runtime.configuration.durations import DurationError, parse_duration_range
-from oneleader.runtime.process import Process
-from oneleader.runtime.register.layout import find_layout
-from oneleader.runtime.step_down import can_choose_successor
-from oneleader.runtime.supervision.command import Command
-from oneleader.runtime.version import RUNTIME_VERSION
+from oneleader.runtime.hosting.supervision.command import Command
+from oneleader.runtime.protocol.process import Process
+from oneleader.runtime.protocol.register.layout import find_layout
+from oneleader.runtime.replica.step_down import can_choose_successor
 
 MAX_VALIDITY_DAYS = 3650
 """The maximum validity of a node certificate, in days."""

@@ -37,7 +37,7 @@ from oneleader.runtime.cli.signing import (
     pem_of_key,
     reissue_authority,
 )
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.transport.renewal import EXPIRY_WARNING_SECONDS
 from oneleader.runtime.transport.tls import TlsFiles, TlsFilesError, certificate_names, contexts, explain_rejected_files
 

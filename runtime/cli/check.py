@@ -15,12 +15,12 @@ from oneleader.runtime.cluster.own_address import warn_of_loopback
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.coordination.addresses import CoordinationUrlError, service_at
 from oneleader.runtime.coordination.urls import redact
-from oneleader.runtime.lifecycle.state_file import can_rejoin, check_state
-from oneleader.runtime.node import tls_files
+from oneleader.runtime.node.api import tls_files
+from oneleader.runtime.node.lifecycle.state_file import can_rejoin, check_state
 from oneleader.runtime.persistence.files import journal_path
 from oneleader.runtime.persistence.sqlite_version import UnsupportedSQLiteError, require_supported_sqlite
-from oneleader.runtime.process import Process
-from oneleader.runtime.storage import ForeignStateError, StorageError
+from oneleader.runtime.persistence.storage import ForeignStateError, StorageError
+from oneleader.runtime.protocol.process import Process
 from oneleader.runtime.transport.addresses import Address, parse_listen_address
 from oneleader.runtime.transport.sockets import InsecureAddressError, addresses_of
 from oneleader.runtime.transport.tls import TlsFilesError, certificate_names, contexts, explain_rejected_files

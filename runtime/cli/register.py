@@ -9,9 +9,9 @@ from typing import Any, Final
 import msgspec
 
 from oneleader.runtime.cli.application import Processes, parse_argument, send_request
-from oneleader.runtime.register.layout import Layout, describe_missing_register, find_layout
-from oneleader.runtime.services.members import add_node_arguments
-from oneleader.runtime.services.register import ReadRequest, WriteRequest
+from oneleader.runtime.hosting.services.members import add_node_arguments
+from oneleader.runtime.hosting.services.register import ReadRequest, WriteRequest
+from oneleader.runtime.protocol.register.layout import Layout, describe_missing_register, find_layout
 
 TOKEN_VARIABLE: Final = "ONELEADER_TOKEN"
 

@@ -14,9 +14,9 @@ import msgspec
 from oneleader.runtime.cluster.removals import Departures, Removals
 from oneleader.runtime.configuration.member_names import MAX_MEMBER_NUMBER, HostName, find_member, label_name
 from oneleader.runtime.configuration.settings import Settings
-from oneleader.runtime.process import Name
-from oneleader.runtime.replica import Replica
-from oneleader.runtime.storage import DurableStore, StorageError
+from oneleader.runtime.persistence.storage import DurableStore, StorageError
+from oneleader.runtime.protocol.process import Name
+from oneleader.runtime.replica.replica import Replica
 from oneleader.runtime.transport.addresses import Address, AddressError, parse_address
 from oneleader.runtime.transport.tcp import TcpTransport
 

@@ -8,9 +8,9 @@ from collections.abc import Mapping
 
 from oneleader.runtime.cluster.membership import MembershipChangeError, MembershipManager
 from oneleader.runtime.cluster.wanted_members import WantedMembersReconciler
-from oneleader.runtime.config import ConfigError, Settings, read_config
+from oneleader.runtime.configuration.reading import ConfigError, Settings, read_config
 from oneleader.runtime.configuration.validation import parse_addresses
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.transport.addresses import Address
 from oneleader.runtime.transport.tcp import TcpTransport
 

@@ -12,7 +12,7 @@ from random import Random
 import msgspec
 
 from oneleader.runtime.configuration.durations import format_duration_range
-from oneleader.runtime.process import Name, Timer
+from oneleader.runtime.protocol.process import Name, Timer
 
 MAX_RUNS_PER_PEER = 10
 """The number of runs to remember for each peer."""

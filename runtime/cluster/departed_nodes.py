@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from oneleader.runtime.cluster.address_book import AddressKeeper
 from oneleader.runtime.cluster.removals import CALL_INTERVAL_SECONDS, Removals
 from oneleader.runtime.configuration.settings import Settings
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.transport.addresses import Address, AddressError, parse_address
 from oneleader.runtime.transport.tcp import TcpTransport
 

@@ -20,10 +20,10 @@ from typing import Final
 
 import msgspec
 
+from oneleader.runtime.cluster.rejoin.peer_registry import UNRECORDED_BIRTH, PeerRegistry
 from oneleader.runtime.configuration.settings import Settings
-from oneleader.runtime.process import Name
-from oneleader.runtime.rejoin.peer_registry import UNRECORDED_BIRTH, PeerRegistry
-from oneleader.runtime.storage import DurableStore
+from oneleader.runtime.persistence.storage import DurableStore
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.transport.dialling import describe_refusal
 from oneleader.runtime.transport.handshake import Refusal, Rival
 from oneleader.runtime.transport.stats import Reason

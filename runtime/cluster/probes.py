@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable
 
 import msgspec
 
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 
 TIMEOUT_SECONDS = 2.0
 INTERVAL_SECONDS = 0.05

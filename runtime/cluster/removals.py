@@ -21,12 +21,12 @@ from typing import Final
 
 import msgspec
 
+from oneleader.runtime.cluster.rejoin.peer_registry import PeerRegistry, StateReplacedError
+from oneleader.runtime.cluster.rejoin.rollback_detection import Ages
 from oneleader.runtime.configuration.settings import Settings
-from oneleader.runtime.process import Name
-from oneleader.runtime.rejoin.peer_registry import PeerRegistry, StateReplacedError
-from oneleader.runtime.rejoin.rollback_detection import Ages
-from oneleader.runtime.replica import Replica
-from oneleader.runtime.storage import DELETED, StorageError
+from oneleader.runtime.persistence.storage import DELETED, StorageError
+from oneleader.runtime.protocol.process import Name
+from oneleader.runtime.replica.replica import Replica
 from oneleader.runtime.transport.handshake import Refusal, is_from_namesake
 from oneleader.runtime.transport.stats import Reason
 

@@ -11,9 +11,9 @@ import msgspec
 from oneleader.runtime.configuration.settings import FOUNDERS
 from oneleader.runtime.persistence.errors import ForeignStateError
 from oneleader.runtime.persistence.identity import FOUNDED_BY, Identity, PredecessorState
-from oneleader.runtime.process import Everyone, Name, Predecessor, Process
+from oneleader.runtime.protocol.process import Everyone, Name, Predecessor, Process
+from oneleader.runtime.protocol.wire import fields_of, name_in
 from oneleader.runtime.transport.handshake import ProtocolIdentity
-from oneleader.runtime.wire import fields_of, name_in
 
 log = logging.getLogger("oneleader")
 

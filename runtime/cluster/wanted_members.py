@@ -13,7 +13,7 @@ from collections.abc import Callable, Mapping
 from oneleader.runtime.cluster.membership import MembershipChangeError, MembershipManager
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.runtime.configuration.settings import Settings
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.transport.addresses import Address
 
 log = logging.getLogger("oneleader")

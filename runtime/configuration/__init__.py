@@ -1,5 +1,5 @@
 """The keys of a node's configuration, their sources, and their validation for a protocol.
 
 Add a key to `schema`, check it in `validation`, and put any value that is derived from it into `settings`.
-`runtime.config` exports the names that applications use.
+`reading` combines these steps.
 """

@@ -11,7 +11,7 @@ from fractions import Fraction
 from typing import Any, Final
 
 from oneleader.runtime.coordination import SERVICE
-from oneleader.runtime.process import Process, Timer
+from oneleader.runtime.protocol.process import Process, Timer
 
 LEASE: Final = "lease"
 """The name of the lock service's timer that sets the lease duration."""

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from oneleader.runtime.configuration.errors import ConfigError
-from oneleader.runtime.process import Process
+from oneleader.runtime.protocol.process import Process
 
 
 def explain_overlap(kinds: Mapping[str, Process[Any, Any]], sizes: Mapping[str, int]) -> str:

@@ -9,7 +9,7 @@ import msgspec
 
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.runtime.configuration.schema import Config
-from oneleader.runtime.process import Process
+from oneleader.runtime.protocol.process import Process
 
 
 def choose_first_start(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Config:

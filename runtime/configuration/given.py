@@ -9,7 +9,7 @@ from typing import Any
 import msgspec
 
 from oneleader.runtime.configuration.errors import ConfigError
-from oneleader.runtime.process import Everyone, Given, Name, Process
+from oneleader.runtime.protocol.process import Everyone, Given, Name, Process
 
 GivenValue = bool | int | str
 GivenValues = dict[str, dict[Name, GivenValue]]

@@ -20,7 +20,7 @@ from oneleader.runtime.configuration.timing import (
 )
 from oneleader.runtime.coordination import SERVICE
 from oneleader.runtime.coordination.urls import CoordinationUrlError, find_ambiguities, parse_lock_url
-from oneleader.runtime.process import Name, Process
+from oneleader.runtime.protocol.process import Name, Process
 from oneleader.runtime.transport.addresses import Address
 
 ASSUMED_CLIENT_COUNT = 99

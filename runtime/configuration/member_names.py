@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from string import digits
 
 from oneleader.runtime.configuration.errors import ConfigError
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.transport.addresses import AddressError, parse_address
 
 HOST_NAME = re.compile("[a-z0-9][a-z0-9._-]{0,62}")

@@ -13,7 +13,7 @@ from typing import Any
 import msgspec
 
 from oneleader.runtime.configuration.given import GivenValue, GivenValues
-from oneleader.runtime.process import Name, Process
+from oneleader.runtime.protocol.process import Name, Process
 
 Tables = Mapping[str, Mapping[str, GivenValue]]
 

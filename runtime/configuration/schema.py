@@ -70,7 +70,7 @@ class Config(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename="ke
     trace: str | None = None
     """The file to which each step is written, for `oneleader validate-trace`."""
     locks: str | None = None
-    """The address at which the leader grants expiring locks (see `runtime.services.lock_hosting`)."""
+    """The address at which the leader grants expiring locks (see `runtime.hosting.services.lock_hosting`)."""
     longest_lease: str | int | float | None = None
     """The maximum time to live of such a lock, 10 s by default.
 

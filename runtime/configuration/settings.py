@@ -12,8 +12,8 @@ from oneleader.runtime.configuration.member_names import HostName, number_member
 from oneleader.runtime.configuration.schema import Config
 from oneleader.runtime.configuration.state_location import Origin
 from oneleader.runtime.coordination import SERVICE
-from oneleader.runtime.process import ConfiguredEveryone, Name, Timer
-from oneleader.runtime.storage import CONFIGURED_WITH, FOUNDED_BY
+from oneleader.runtime.persistence.storage import CONFIGURED_WITH, FOUNDED_BY
+from oneleader.runtime.protocol.process import ConfiguredEveryone, Name, Timer
 from oneleader.runtime.transport.addresses import Address
 
 FOUNDERS = "founders"

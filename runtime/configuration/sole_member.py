@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import deque
 from typing import Any
 
-from oneleader.runtime.process import Everyone, Process
-from oneleader.runtime.steps import Impossible, Send
+from oneleader.runtime.protocol.process import Everyone, Process
+from oneleader.runtime.protocol.steps import Impossible, Send
 
 MAX_STEPS = 100
 

@@ -14,7 +14,7 @@ import os
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from oneleader.runtime.storage import journal_path
+from oneleader.runtime.persistence.storage import journal_path
 
 log = logging.getLogger("oneleader")
 

@@ -28,7 +28,7 @@ from oneleader.runtime.configuration.lease_terms import (
 from oneleader.runtime.configuration.schema import Config
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.coordination import SERVICE
-from oneleader.runtime.process import Process, Timer
+from oneleader.runtime.protocol.process import Process, Timer
 
 
 def parse_timers(

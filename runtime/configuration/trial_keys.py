@@ -9,7 +9,7 @@ from typing import Any
 from oneleader.runtime.configuration.exclusion import explain_overlap
 from oneleader.runtime.configuration.first_start import keeps_state
 from oneleader.runtime.configuration.member_names import number_members
-from oneleader.runtime.process import Process
+from oneleader.runtime.protocol.process import Process
 
 
 def choose_required_keys(kinds: Mapping[str, Process[Any, Any]], names: Collection[str]) -> dict[str, Any]:

@@ -26,7 +26,7 @@ from oneleader.runtime.configuration.timing import (
     select_lease_terms,
 )
 from oneleader.runtime.coordination.drivers.hosted_table import MAX_TERM
-from oneleader.runtime.process import Name, Process
+from oneleader.runtime.protocol.process import Name, Process
 from oneleader.runtime.transport.addresses import Address, AddressError, parse_address, parse_listen_address
 
 

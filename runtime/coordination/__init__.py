@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 
 SERVICE: Final = Name("lock_service", 0)
 """The process in a spec that represents the lock service."""

@@ -1,4 +1,4 @@
-"""The client of a lock that is hosted by the leader of a group of Oneleader nodes (`runtime.services.lock_hosting`).
+"""The client of a lock that the leader of a group of Oneleader nodes hosts (`runtime.hosting.services.lock_hosting`).
 
 **Requests.** The client sends acquire, renew, release and watch to one node at a time, until one replies as a host
 whose leadership a quorum has confirmed since the request arrived.

@@ -25,10 +25,10 @@ from oneleader.runtime.coordination import SERVICE
 from oneleader.runtime.coordination.service import MAX_TOKEN, Grant, LockService, UnavailableError
 from oneleader.runtime.coordination.urls import redact
 from oneleader.runtime.persistence.write_queue import NO_PENDING_WRITES, WriteBarrier
-from oneleader.runtime.process import Name, Process
+from oneleader.runtime.protocol.process import Name, Process
+from oneleader.runtime.protocol.wire import Letter, MessageDecodeError, codec_of, codec_reading
 from oneleader.runtime.transport import Received
 from oneleader.runtime.transport.stats import DropReason, Stats
-from oneleader.runtime.wire import Letter, MessageDecodeError, codec_of, codec_reading
 
 log = logging.getLogger("oneleader")
 

@@ -23,7 +23,7 @@ from oneleader.runtime.persistence.recovery_advice import (
     advise_on_previous_spec,
 )
 from oneleader.runtime.persistence.rows import IDENTITY, Row, row
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 
 TEXT_HASH: Final = "spec_sha256"
 """The row that identifies the spec in format version 1."""

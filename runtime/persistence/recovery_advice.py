@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 
 KEEP_FILE: Final = (
     "Do not delete the file or use a backup: a node that forgets its votes can help elect a second leader."

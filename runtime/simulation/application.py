@@ -6,8 +6,8 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from random import Random
 
-from oneleader.runtime.process import Name
-from oneleader.runtime.replica import Replica
+from oneleader.runtime.protocol.process import Name
+from oneleader.runtime.replica.replica import Replica
 from oneleader.runtime.simulation.loop import ScheduledCall
 from oneleader.runtime.simulation.world import ProcessLoop
 

@@ -8,16 +8,17 @@ from functools import cached_property, partial
 from random import Random
 from typing import Any, Literal
 
+from oneleader.runtime.cluster.rejoin.peer_registry import Promises, is_promise
 from oneleader.runtime.cluster.removals import Departures
 from oneleader.runtime.cluster.state_migration import make_migration
 from oneleader.runtime.configuration.given import GivenValues, bind_given
 from oneleader.runtime.configuration.lease_terms import DEFAULT_CLEANUP_SECONDS, DEFAULT_CLOCK_DRIFT, LeaseTerms
 from oneleader.runtime.configuration.old_constants import bind_old_constants
 from oneleader.runtime.configuration.settings import FOUNDERS
-from oneleader.runtime.lease.layer import LeaseWorld
-from oneleader.runtime.process import ConfiguredEveryone, Everyone, Name, Process, Timer
-from oneleader.runtime.rejoin.peer_registry import Promises, is_promise
-from oneleader.runtime.replica import Replica, TakenStep, World
+from oneleader.runtime.protocol.process import ConfiguredEveryone, Everyone, Name, Process, Timer
+from oneleader.runtime.protocol.steps import Impossible
+from oneleader.runtime.replica.lease.layer import LeaseWorld
+from oneleader.runtime.replica.replica import Replica, TakenStep, World
 from oneleader.runtime.simulation.application import Application, BlockLog
 from oneleader.runtime.simulation.application import TwoLeadersError as TwoLeadersError
 from oneleader.runtime.simulation.guard import Guard, has_state
@@ -25,7 +26,6 @@ from oneleader.runtime.simulation.inputs import SimulatedInputs
 from oneleader.runtime.simulation.loop import VirtualLoop
 from oneleader.runtime.simulation.operator import Operator
 from oneleader.runtime.simulation.world import Disk, Link, Network, ProcessLoop
-from oneleader.runtime.steps import Impossible
 from oneleader.runtime.transport import NOTE
 
 NOTE_HEADER_BYTES = 2

@@ -17,18 +17,18 @@ import msgspec
 
 from oneleader.runtime.cluster import admission
 from oneleader.runtime.cluster.admission import Admission
+from oneleader.runtime.cluster.rejoin import peer_registry
+from oneleader.runtime.cluster.rejoin.eligibility import can_rejoin, find_recovery
+from oneleader.runtime.cluster.rejoin.peer_registry import PeerRegistry, StateReplacedError, States, is_promise
+from oneleader.runtime.cluster.rejoin.rejoiner import Surroundings
+from oneleader.runtime.cluster.rejoin.rollback_detection import Ages
 from oneleader.runtime.cluster.removals import Removals
 from oneleader.runtime.configuration.schema import Config
 from oneleader.runtime.configuration.settings import FOUNDERS, Settings
-from oneleader.runtime.execution.durable_variables import DurableVariables
-from oneleader.runtime.observability.state_display import display_state
-from oneleader.runtime.process import Everyone, Name, Process
-from oneleader.runtime.rejoin import peer_registry
-from oneleader.runtime.rejoin.eligibility import can_rejoin, find_recovery
-from oneleader.runtime.rejoin.peer_registry import PeerRegistry, StateReplacedError, States, is_promise
-from oneleader.runtime.rejoin.rejoiner import Surroundings
-from oneleader.runtime.rejoin.rollback_detection import Ages
-from oneleader.runtime.replica import Replica, TakenStep
+from oneleader.runtime.node.observability.state_display import display_state
+from oneleader.runtime.protocol.process import Everyone, Name, Process
+from oneleader.runtime.replica.durable_variables import DurableVariables
+from oneleader.runtime.replica.replica import Replica, TakenStep
 from oneleader.runtime.simulation.loop import VirtualLoop
 from oneleader.runtime.simulation.world import Disk, Network, ProcessLoop
 from oneleader.runtime.transport import Received

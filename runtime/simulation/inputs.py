@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from oneleader.runtime.application.input_queue import MAX_WAITING_INPUTS, InputQueue
-from oneleader.runtime.replica import Replica
+from oneleader.runtime.node.application.input_queue import MAX_WAITING_INPUTS, InputQueue
+from oneleader.runtime.replica.replica import Replica
 from oneleader.runtime.simulation.world import Disk
 
 

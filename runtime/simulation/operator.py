@@ -8,8 +8,8 @@ from dataclasses import dataclass, field
 from typing import Any, Protocol
 
 from oneleader.runtime.cluster.membership import ADD, MIN_MEMBERS, REMOVE, RETRY_SECONDS
-from oneleader.runtime.process import Name
-from oneleader.runtime.replica import Replica
+from oneleader.runtime.protocol.process import Name
+from oneleader.runtime.replica.replica import Replica
 from oneleader.runtime.simulation.loop import VirtualLoop
 
 CHANGE_TIMEOUT_SECONDS = 2.0

@@ -7,9 +7,9 @@ from typing import Any
 
 import msgspec
 
-from oneleader.runtime.process import Name, Process
-from oneleader.runtime.replica import TakenStep
-from oneleader.runtime.trace import header_of, line_of
+from oneleader.runtime.protocol.process import Name, Process
+from oneleader.runtime.replica.replica import TakenStep
+from oneleader.runtime.replica.trace import header_of, line_of
 
 
 class Lines:

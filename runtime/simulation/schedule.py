@@ -8,7 +8,7 @@ from enum import Enum
 from random import Random
 from typing import Any
 
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.simulation.cluster import Cluster, ImpossibleStepError, TwoLeadersError
 from oneleader.runtime.simulation.world import Cut
 

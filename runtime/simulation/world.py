@@ -9,9 +9,9 @@ from enum import Enum
 from random import Random
 from typing import Any
 
-from oneleader.runtime.process import Name
+from oneleader.runtime.persistence.storage import StorageError
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.simulation.loop import ScheduledCall, VirtualLoop
-from oneleader.runtime.storage import StorageError
 
 SYNC_FAILURE = "a sync of the simulated disk failed"
 

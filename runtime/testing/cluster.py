@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, ClassVar, Self
 
-from oneleader.runtime.process import Process
+from oneleader.runtime.protocol.process import Process
 from oneleader.runtime.testing.nodes import Machine
 from oneleader.runtime.testing.operations import Result, run_async, run_blocking
 from oneleader.runtime.testing.simulation import Simulation

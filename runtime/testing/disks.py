@@ -10,11 +10,11 @@ from dataclasses import replace
 from typing import Any, cast
 
 from oneleader.runtime.configuration.settings import Settings
-from oneleader.runtime.lifecycle.node_disk import NodeDisk, Result
-from oneleader.runtime.lifecycle.state_file import create_initial_fields
-from oneleader.runtime.observability.slow_writes import WriteMonitor
-from oneleader.runtime.process import Process
-from oneleader.runtime.storage import DELETED, Storage
+from oneleader.runtime.node.lifecycle.node_disk import NodeDisk, Result
+from oneleader.runtime.node.lifecycle.state_file import create_initial_fields
+from oneleader.runtime.node.observability.slow_writes import WriteMonitor
+from oneleader.runtime.persistence.storage import DELETED, Storage
+from oneleader.runtime.protocol.process import Process
 
 
 class SimulatedStorage:

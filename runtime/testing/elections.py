@@ -7,13 +7,13 @@ import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from typing import Any
 
-from oneleader.runtime.application.snapshots import SnapshotFeed
 from oneleader.runtime.base.loop_calls import call_in_loop, is_current, runs_in_loop
-from oneleader.runtime.leadership.change_notifier import Changed
-from oneleader.runtime.leadership.withdrawal import Cause
-from oneleader.runtime.node import Node
-from oneleader.runtime.supervision.standby import NodeRunner
-from oneleader.runtime.term import Term
+from oneleader.runtime.hosting.supervision.standby import NodeRunner
+from oneleader.runtime.node.api import Node
+from oneleader.runtime.node.application.snapshots import SnapshotFeed
+from oneleader.runtime.node.leadership.change_notifier import Changed
+from oneleader.runtime.node.leadership.withdrawal import Cause
+from oneleader.runtime.node.term import Term
 from oneleader.runtime.testing.nodes import Machine
 from oneleader.runtime.testing.operations import Operation, Result, run_async, run_blocking
 

@@ -9,9 +9,9 @@ from random import Random
 from typing import Any, Generic, TypeVar, cast
 
 from oneleader.runtime.configuration.settings import Settings
-from oneleader.runtime.lifecycle.host import Host
-from oneleader.runtime.node import Node, open_node
-from oneleader.runtime.process import Process
+from oneleader.runtime.node.api import Node, open_node
+from oneleader.runtime.node.lifecycle.host import Host
+from oneleader.runtime.protocol.process import Process
 from oneleader.runtime.testing.clocks import PausableClock, VirtualEventLoop
 from oneleader.runtime.testing.disks import SimulatedDisk, SimulatedStorage
 from oneleader.runtime.testing.network import SimulatedNetwork, SimulatedTransport

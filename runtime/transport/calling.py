@@ -8,7 +8,7 @@ from dataclasses import replace
 from random import Random
 from typing import Any, NamedTuple
 
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.transport.addresses import Address
 from oneleader.runtime.transport.connection import Connection
 from oneleader.runtime.transport.dialling import ConnectionContext, Dialler

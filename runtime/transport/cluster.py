@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.transport.addresses import Address
 from oneleader.runtime.transport.handshake import ProtocolIdentity, Sizes
 

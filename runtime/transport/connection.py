@@ -8,7 +8,7 @@ from collections.abc import Callable
 from typing import Any, Protocol, assert_never, cast
 
 from oneleader.runtime.base.private_sockets import close_on_fork
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.transport import link_checks
 from oneleader.runtime.transport.frames import Frames, frame
 from oneleader.runtime.transport.handshake import (

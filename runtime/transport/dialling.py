@@ -14,7 +14,7 @@ from random import Random
 from typing import Any
 
 from oneleader.runtime.base.task_supervisor import SupervisedTask, TaskSupervisor
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.transport.addresses import Address
 from oneleader.runtime.transport.backoff import delay
 from oneleader.runtime.transport.connection import Connection

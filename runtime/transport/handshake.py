@@ -28,10 +28,10 @@ from typing import Annotated, TypeVar
 
 import msgspec
 
-from oneleader.runtime.process import Name
-from oneleader.runtime.storage import CONFIGURED_WITH, FOUNDED_BY
+from oneleader.runtime.base.version import RUNTIME_VERSION
+from oneleader.runtime.persistence.storage import CONFIGURED_WITH, FOUNDED_BY
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.transport.stats import Reason
-from oneleader.runtime.version import RUNTIME_VERSION
 
 WIRE_VERSION = 1
 RELEASE = tuple(map(int, RUNTIME_VERSION.split(".")))
@@ -60,7 +60,7 @@ class _Hello(msgspec.Struct, frozen=True, array_like=True, tag="hello"):
     notes: bool = True
     """Always true. A peer of the previous release sends no notes otherwise."""
     birth: int | None = None
-    """The birth of the sender's state (see `runtime.rejoin.peer_registry`)."""
+    """The birth of the sender's state (see `runtime.cluster.rejoin.peer_registry`)."""
     met: int | None = None
     """The birth by which the sender knows the receiver's state."""
     runs: tuple[str, ...] = ()

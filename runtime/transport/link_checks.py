@@ -11,7 +11,7 @@ from typing import Final
 
 import msgspec
 
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.transport import NOTE
 
 SILENT_CHECKS: Final = 4

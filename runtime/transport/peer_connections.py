@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable
 
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.transport.connection import Connection
 from oneleader.runtime.transport.link_checks import encode_ping
 

@@ -3,7 +3,7 @@
 import pytest
 
 from bench.nodes.applications import EXAMPLES, RUNS, open_cluster
-from tests.runtime.application.package_support import write_package
+from tests.runtime.node.application.package_support import write_package
 from tests.support.commands import run_cli
 
 pytestmark = pytest.mark.slow

@@ -26,13 +26,13 @@ from typing import Any
 import msgspec
 
 from oneleader.generated.production.node import PROCESS
-from oneleader.runtime.config import Settings, read_config, settings_of
+from oneleader.runtime.configuration.reading import Settings, read_config, settings_of
 from oneleader.runtime.fencing import TABLE, Fenced, fenced
-from oneleader.runtime.node import Node, NodeFailedError, open_node
-from oneleader.runtime.process import Process
-from oneleader.runtime.replica import TakenStep
-from oneleader.runtime.storage import StorageError, StorageInUseError
-from oneleader.runtime.trace import header_of, line_of, record_trace
+from oneleader.runtime.node.api import Node, NodeFailedError, open_node
+from oneleader.runtime.persistence.storage import StorageError, StorageInUseError
+from oneleader.runtime.protocol.process import Process
+from oneleader.runtime.replica.replica import TakenStep
+from oneleader.runtime.replica.trace import header_of, line_of, record_trace
 from tests.support.steady_inputs import INPUT, report_steadily
 
 PERIOD = 0.01

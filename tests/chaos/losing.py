@@ -9,7 +9,7 @@ import time
 from dataclasses import dataclass, field
 
 from oneleader.runtime.configuration.durations import parse_duration
-from oneleader.runtime.storage import journal_path
+from oneleader.runtime.persistence.storage import journal_path
 from tests.chaos.faults import Fault
 from tests.chaos.world import SETTLING_SECONDS, World
 

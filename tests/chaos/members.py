@@ -10,8 +10,8 @@ import sys
 from importlib import import_module
 from pathlib import Path
 
-from oneleader.runtime.node import Node
-from oneleader.runtime.services.control import serve_control
+from oneleader.runtime.hosting.services.control import serve_control
+from oneleader.runtime.node.api import Node
 from tests.chaos.application import end_with_parent, main
 
 

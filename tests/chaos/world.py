@@ -19,7 +19,7 @@ from typing import IO
 
 from oneleader.api.guarantees import check_runtime_support
 from oneleader.codegen.python.package import generate_package
-from oneleader.runtime.storage import journal_path
+from oneleader.runtime.persistence.storage import journal_path
 from oneleader.spec.analysis.upgrade import compare_for_upgrade
 from oneleader.spec.typechecking.typecheck import load
 from tests.chaos.application import STORE_FAILED, count_writes, create_tables

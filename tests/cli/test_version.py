@@ -7,8 +7,8 @@ import pytest
 from packaging.version import Version
 
 from oneleader import CORE_PACKAGES, __version__
+from oneleader.runtime.base.version import RUNTIME_VERSION
 from oneleader.runtime.transport.handshake import OLDEST_PEER_RELEASE
-from oneleader.runtime.version import RUNTIME_VERSION
 from tests.paths import ROOT
 from tests.released.places import locate_wheel
 from tests.support.commands import cli_command

@@ -15,7 +15,7 @@ import pytest
 from oneleader.codegen.deployment.files import NodeRules, list_groups, render_deployment
 from oneleader.codegen.python.wheel import Wheel
 from oneleader.generated.raft.node import PROCESS
-from oneleader.runtime.config import Config, read_config, settings_of
+from oneleader.runtime.configuration.reading import Config, read_config, settings_of
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check, load
 from tests.codegen.deployment_support import RAFT, documents, files

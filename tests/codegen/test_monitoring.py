@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.runtime.node import Node
+from oneleader.runtime.node.api import Node
 from oneleader.runtime.transport.tcp import TcpTransport
 from tests.codegen.deployment_support import RAFT, documents
-from tests.runtime.http_support import alone
+from tests.runtime.hosting.http_support import alone
 
 METRIC = re.compile(r"oneleader_[a-z_]+(?=\{)")
 GROUPED = re.compile(r"by \(([a-z_, ]+)\)")
@@ -24,7 +24,7 @@ def told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> dict[str, set[str]]
     """The labels of each series of a node."""
     from prometheus_client.parser import text_string_to_metric_families
 
-    from oneleader.runtime.metrics import metrics_of
+    from oneleader.runtime.hosting.metrics import metrics_of
 
     found: dict[str, set[str]] = {}
     monkeypatch.setattr(TcpTransport, "certificate_ends", 1.0)

@@ -5,8 +5,8 @@ import subprocess
 import pytest
 
 from tests.paths import ROOT
-from tests.runtime.application.conftest import package as package
-from tests.runtime.application.package_support import make_config
+from tests.runtime.node.application.conftest import package as package
+from tests.runtime.node.application.package_support import make_config
 
 pytestmark = pytest.mark.slow
 

@@ -20,7 +20,7 @@ from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.schedule.checks import Options
 from tests.compiler import needs_compiler
 from tests.paths import ROOT
-from tests.runtime.application.package_support import write_package
+from tests.runtime.node.application.package_support import write_package
 from tests.support.commands import run_cli
 
 pytestmark = pytest.mark.slow

@@ -7,7 +7,7 @@ import shutil
 
 import pytest
 
-from oneleader.runtime.version import RUNTIME_VERSION
+from oneleader.runtime.base.version import RUNTIME_VERSION
 from tests.engines.hosts_support import APP, NEEDS_ENGINES
 from tests.engines.systemd_support import COMMAND, CONFIG, STATE, format_address, quote_guide, read_property
 from tests.modelcheck.proof.trusted.runtime_models.edits_support import UP_TO_DATE, edit_text

@@ -94,7 +94,7 @@ def test_thread_runs_again_after_a_loss_and_a_standby_stops(file_url: str, caplo
 
 
 def test_lock_of_a_busy_thread_outlasts_its_service(file_url: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("oneleader.runtime.supervision.service.OVERDUE_SECONDS", 0.01)
+    monkeypatch.setattr("oneleader.runtime.hosting.supervision.service.OVERDUE_SECONDS", 0.01)
     has_begun, may_end = threading.Event(), threading.Event()
 
     def work(_: Lease) -> None:
@@ -113,7 +113,7 @@ def test_lock_of_a_busy_thread_outlasts_its_service(file_url: str, monkeypatch: 
 
 
 def test_lock_of_a_hung_thread_expires_when_the_service_stops(file_url: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("oneleader.runtime.supervision.service.OVERDUE_SECONDS", 0.01)
+    monkeypatch.setattr("oneleader.runtime.hosting.supervision.service.OVERDUE_SECONDS", 0.01)
     leases, may_end = [], threading.Event()
 
     def hang(lease: Lease) -> None:
@@ -184,7 +184,7 @@ def test_task_cannot_wait_for_its_own_lock(file_url: str, caplog: pytest.LogCapt
 
 HUNG_PROGRAM = """
 import asyncio, sys, time, oneleader
-from oneleader.runtime.supervision import service
+from oneleader.runtime.hosting.supervision import service
 
 service.OVERDUE_SECONDS = float(sys.argv[3])
 

@@ -17,8 +17,8 @@ from pathlib import Path
 import pytest
 
 from oneleader import Lock, Once
-from oneleader.runtime.supervision import guardian
-from oneleader.runtime.supervision.process_tree import Command, Ending, ProcessTree
+from oneleader.runtime.hosting.supervision import guardian
+from oneleader.runtime.hosting.supervision.process_tree import Command, Ending, ProcessTree
 from tests.locks.stores_support import ENVIRONMENT, start_python
 from tests.support.commands import run_cli
 from tests.support.waiting import eventually

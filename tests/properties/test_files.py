@@ -20,7 +20,7 @@ from oneleader.modelcheck.replay.trace_file import read_trace
 from oneleader.modelcheck.replay.trace_writer import TraceError, write_trace
 from oneleader.modelcheck.trace_validation.trace_file import InvalidTraceError, read_traces
 from oneleader.modelcheck.trace_validation.validate import validate
-from oneleader.runtime.config import ConfigError, read_config, settings_of
+from oneleader.runtime.configuration.reading import ConfigError, read_config, settings_of
 from oneleader.sizing.trials.distributions import DistributionError, read_round_trips
 from oneleader.spec.source import TextDecodeError, read_text
 from tests.modelcheck.behaviours import forgetful_trace

@@ -26,9 +26,9 @@ from oneleader.modelcheck.semantics.reference import (
     process_state,
     take_initial_step,
 )
-from oneleader.runtime.steps import Impossible, Send
-from oneleader.runtime.steps import Step as Taken
-from oneleader.runtime.wire import Letter, codec_of
+from oneleader.runtime.protocol.steps import Impossible, Send
+from oneleader.runtime.protocol.steps import Step as Taken
+from oneleader.runtime.protocol.wire import Letter, codec_of
 from oneleader.spec.protocol import Fault, FaultKind, Network
 from tests.codegen.python.emitted import Beside, armed_by, texts_of
 from tests.codegen.python.every_state_support import model_at

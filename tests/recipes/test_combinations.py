@@ -8,7 +8,7 @@ from oneleader import api
 from oneleader.api.buildable import require_buildable
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.package import generate_package
-from oneleader.runtime.config import load_settings
+from oneleader.runtime.configuration.reading import load_settings
 from oneleader.runtime.simulation.cluster import LeaseSettings, cluster_of
 from oneleader.runtime.simulation.world import Link
 from oneleader.spec.recipe import CONFLICTS

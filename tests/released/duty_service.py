@@ -6,9 +6,10 @@ import json
 import sys
 from pathlib import Path
 
+from duty import NodeFailedError
 from duty.roster import PROCESS as ROSTER
-from duty.runtime.config import read_config, settings_of
-from duty.runtime.node import NodeFailedError, open_node
+from duty.runtime.config import read_settings
+from duty.runtime.node import open_node
 from duty.worker import PROCESS as WORKER
 
 KINDS = {"worker": WORKER, "roster": ROSTER}
@@ -22,7 +23,7 @@ async def volunteer(node):
 
 async def main(roster, worker):
     changes = []
-    settings = [settings_of(read_config(Path(file)), KINDS) for file in (roster, worker)]
+    settings = [read_settings(Path(file), KINDS) for file in (roster, worker)]
     async with open_node(settings[0], ROSTER), open_node(settings[1], WORKER) as node:
         node.on_change(changes.append)
         asking = asyncio.create_task(volunteer(node))

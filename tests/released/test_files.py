@@ -6,8 +6,8 @@ import pytest
 
 from oneleader.generated.lease import client, lock_service, storage
 from oneleader.generated.raft import node
-from oneleader.runtime.config import read_config, settings_of
-from oneleader.runtime.process import Name, Timer
+from oneleader.runtime.configuration.reading import read_config, settings_of
+from oneleader.runtime.protocol.process import Name, Timer
 from oneleader.runtime.transport.addresses import Address
 from tests.paths import ROOT
 from tests.released.places import AB86A01

@@ -24,7 +24,7 @@ SERVICE = Path(__file__).with_name("duty_service.py")
 COMMENT = "\n# Another comment than before.\n"
 ON_IDLE_CLOCK = """
 import asyncio, runpy, sys
-from duty.runtime.lifecycle import node_disk, wiring
+from duty.runtime.node.lifecycle import node_disk, wiring
 from tests.support.idle_clock import run_at_once, run_on_idle_clock
 
 asyncio.run, node_disk._start_disk_thread, wiring.get_suspended_seconds = run_on_idle_clock, run_at_once, lambda: 0.0

@@ -9,8 +9,8 @@ import sys
 import pytest
 
 from oneleader.modelcheck.trace_validation.trace_file import read_traces
-from oneleader.runtime.process import Name
-from oneleader.runtime.storage import Identity, Storage
+from oneleader.runtime.persistence.storage import Identity, Storage
+from oneleader.runtime.protocol.process import Name
 from oneleader.spec.typechecking.typecheck import load
 from tests.cli.nodes.nodes_support import PATIENCE
 from tests.golden import assert_golden

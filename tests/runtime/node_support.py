@@ -8,8 +8,8 @@ from collections.abc import AsyncIterator
 from pathlib import Path
 
 from oneleader.generated.raft.node import PROCESS
-from oneleader.runtime.config import Config, Settings, settings_of
-from oneleader.runtime.node import Node, open_node
+from oneleader.runtime.configuration.reading import Config, Settings, settings_of
+from oneleader.runtime.node.api import Node, open_node
 from tests.support.founding import found
 
 SECONDS = 20.0

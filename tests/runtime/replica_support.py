@@ -8,11 +8,11 @@ from typing import Any
 
 from oneleader.generated.raft.messages import Vote
 from oneleader.generated.raft.node import PROCESS
-from oneleader.runtime.process import Name
-from oneleader.runtime.replica import Replica, World
+from oneleader.runtime.persistence.storage import StorageError
+from oneleader.runtime.protocol.process import Name
+from oneleader.runtime.protocol.wire import Letter, codec_of
+from oneleader.runtime.replica.replica import Replica, World
 from oneleader.runtime.simulation.loop import VirtualLoop
-from oneleader.runtime.storage import StorageError
-from oneleader.runtime.wire import Letter, codec_of
 
 ONE, TWO, THREE = (Name("node", number) for number in range(3))
 EVERYONE = {"node": frozenset(range(3))}

@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 
-from oneleader.runtime.execution.durable_variables import DurableVariables
-from oneleader.runtime.execution.timers import Timers
-from oneleader.runtime.replica import Replica
-from oneleader.runtime.storage import Storage, StorageError
+from oneleader.runtime.persistence.storage import Storage, StorageError
+from oneleader.runtime.replica.durable_variables import DurableVariables
+from oneleader.runtime.replica.replica import Replica
+from oneleader.runtime.replica.timers import Timers
 
 Patch = Callable[[pytest.MonkeyPatch], None]
 

@@ -8,10 +8,10 @@ import logging
 import pytest
 
 from oneleader import AsyncElection
-from oneleader.runtime.http import serving
-from tests.runtime.application.conftest import package as package
-from tests.runtime.application.package_support import make_config
-from tests.runtime.http_support import ANYWHERE, ask
+from oneleader.runtime.hosting.http import serving
+from tests.runtime.hosting.http_support import ANYWHERE, ask
+from tests.runtime.node.application.conftest import package as package
+from tests.runtime.node.application.package_support import make_config
 from tests.support.live_objects import assert_no_leak, repeat
 from tests.support.ports import free_ports
 

@@ -7,14 +7,13 @@ from typing import Any
 
 import pytest
 
-from oneleader.runtime.execution.timers import Timers
-from oneleader.runtime.lease.confirmation import AcknowledgementLog
-from oneleader.runtime.process import Name
-from oneleader.runtime.replica import Replica
+from oneleader.runtime.protocol.process import Name
+from oneleader.runtime.replica.lease.confirmation import AcknowledgementLog
+from oneleader.runtime.replica.replica import Replica
+from oneleader.runtime.replica.timers import Timers
 from oneleader.runtime.simulation.cluster import Cluster, TwoLeadersError
-from tests.runtime import test_replica
-from tests.runtime.execution import test_timers
-from tests.runtime.lease import test_confirmation
+from tests.runtime.replica import test_replica, test_timers
+from tests.runtime.replica.lease import test_confirmation
 from tests.runtime.seeded_bugs_support import (
     Patch,
     forget_on_restart,

@@ -4,8 +4,8 @@ from contextlib import ExitStack
 
 import pytest
 
-from oneleader.runtime.services.control_socket import ControlEndpoint
-from oneleader.runtime.trace import _require_trace, record_trace
+from oneleader.runtime.hosting.services.control_socket import ControlEndpoint
+from oneleader.runtime.replica.trace import _require_trace, record_trace
 
 
 @pytest.mark.parametrize("content", [b'cluster = "orders"\n', b"SQLite format 3\0", b'{\n "name": 1}', b"\nnotes"])

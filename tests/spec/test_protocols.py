@@ -16,7 +16,7 @@ from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
 from oneleader.modelcheck.traces.trace import is_behaviour
-from oneleader.runtime.steps import Reset
+from oneleader.runtime.protocol.steps import Reset
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.overrides import check_from
 from oneleader.spec.typechecking.typecheck import check, load

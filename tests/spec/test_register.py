@@ -9,7 +9,7 @@ from oneleader import api
 from oneleader.modelcheck.proof.search.stored_invariants import list_stored_invariants
 from oneleader.modelcheck.proof.trusted.clauses import append_clauses
 from oneleader.spec.builtin import list_builtin_specs
-from tests.runtime.application.register_support import add_second_number
+from tests.runtime.node.application.register_support import add_second_number
 from tests.support.commands import run_cli
 
 pytestmark = pytest.mark.slow

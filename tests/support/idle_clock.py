@@ -48,7 +48,7 @@ def run_on_idle_clock(main: Coroutine[Any, Any, T]) -> T:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(time, "monotonic", lambda: selector.now)
         # A node would take the time that this clock omits for a system suspend.
-        patch.setattr("oneleader.runtime.lifecycle.wiring.get_suspended_seconds", lambda: 0.0)
-        patch.setattr("oneleader.runtime.lifecycle.node_disk._start_disk_thread", run_at_once)
+        patch.setattr("oneleader.runtime.node.lifecycle.wiring.get_suspended_seconds", lambda: 0.0)
+        patch.setattr("oneleader.runtime.node.lifecycle.node_disk._start_disk_thread", run_at_once)
         with asyncio.Runner(loop_factory=lambda: asyncio.SelectorEventLoop(selector)) as runner:
             return runner.run(main)

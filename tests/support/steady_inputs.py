@@ -7,7 +7,7 @@ import contextlib
 import itertools
 import time
 
-from oneleader.runtime.node import Node, NodeFailedError, NotParticipatingError
+from oneleader.runtime.node.api import Node, NodeFailedError, NotParticipatingError
 
 INPUT = "reached"
 

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from oneleader.addons.fault_injection.activity import Line
 from oneleader.addons.fault_injection.listeners import Endpoint, Server
-from oneleader.runtime.supervision import exec_with_parent
+from oneleader.runtime.hosting.supervision import exec_with_parent
 from oneleader.spec.immutable import immutable
 
 POLL_HISTORY_LENGTH = 6

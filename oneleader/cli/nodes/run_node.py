@@ -25,7 +25,7 @@ from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.package import generate_package
 from oneleader.codegen.python.vendored import vendor_runtime
 from oneleader.modelcheck.search.models import list_sizes
-from oneleader.runtime.supervision.process_inheritance import read_environment
+from oneleader.runtime.hosting.supervision.process_inheritance import read_environment
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.cache import list_oldest, writable_cache
 from oneleader.spec.protocol import Protocol

@@ -22,10 +22,10 @@ from oneleader.locks.jobs import Once
 from oneleader.locks.lock import DEFAULT_TTL_SECONDS, MIN_TTL_SECONDS, Lock
 from oneleader.locks.schedules import choose_tolerance, parse_schedule
 from oneleader.runtime.cli.check import BAD_CONFIG, FAILED
+from oneleader.runtime.cli.main import NO_COMMAND
 from oneleader.runtime.coordination.service import RejectedError, UnavailableError
-from oneleader.runtime.main import NO_COMMAND
-from oneleader.runtime.supervision.guardian import CANNOT_EXECUTE
-from oneleader.runtime.supervision.process_tree import Command
+from oneleader.runtime.hosting.supervision.guardian import CANNOT_EXECUTE
+from oneleader.runtime.hosting.supervision.process_tree import Command
 
 GRACE_FRACTION = 0.2
 """The longest grace period as a fraction of the lease, which the client gives up when 0.3 of it is left."""

@@ -23,9 +23,9 @@ from oneleader.modelcheck.search.safety.engines import EngineUnavailableError
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Answer, Exploration, collect_needs
 from oneleader.runtime.cluster.membership import ADD, REMOVE
-from oneleader.runtime.execution.actions import advise_on_actions, describe_requests
-from oneleader.runtime.register.layout import BUILT_IN_IDENTITY
-from oneleader.runtime.step_down import GIVE_UP, TRANSFER
+from oneleader.runtime.protocol.register.layout import BUILT_IN_IDENTITY
+from oneleader.runtime.replica.actions import advise_on_actions, describe_requests
+from oneleader.runtime.replica.step_down import GIVE_UP, TRANSFER
 from oneleader.spec.analysis.identity import identity
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, OnAction, OnInput, Property, PropertyKind, Protocol

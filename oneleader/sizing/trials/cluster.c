@@ -1,7 +1,7 @@
 /* The event loop of a trial: network, disks, timers and the lease layer of a simulated cluster.
 
    This file knows no protocol. It asks Python for the result of each new step of the generated code, and caches it.
-   Everything else mirrors runtime/replica.py, the modules that it uses, and runtime/simulation, down to the order of
+   Everything else mirrors runtime/replica/replica.py, the modules that it uses, and runtime/simulation, down to the order of
    random draws. The tests require both to give identical results, so a change there has to be repeated here. */
 
 /* Fused multiplication would round differently from Python. */
@@ -270,7 +270,7 @@ static void write_disk(Cluster *c, Member *m) {
     m->busy_until = later(m->busy_until, c->now) + get_quantile(c, STORE, draw_for_disk(c, m));
 }
 
-/* The lease layer (runtime/lease). All nodes have the same terms, and no leadership block runs. -------------------- */
+/* The lease layer (runtime/replica/lease). All nodes have the same terms, and no leadership block runs. -------------------- */
 
 static void handle_note(Cluster *c, Member *m, int sender, int note, Ask ask);
 
@@ -352,7 +352,7 @@ static void attach_grant(Cluster *c, Member *m, int to, Packet *packet) {
     else grant_waiting(c, m);
 }
 
-/* Timers (runtime/execution/timers.py and runtime/execution/fast_failover.py) -------------------------------------- */
+/* Timers (runtime/replica/timers.py and runtime/replica/fast_failover.py) -------------------------------------- */
 
 static void arm(Cluster *c, Member *m, int index, double deadline) {
     Timer *timer = &m->replica.timers[index];
@@ -397,7 +397,7 @@ static void handle_ignored_message(Cluster *c, Member *m, int sender) {
     hasten(c, m, m->within, later(c->now, timer->reset_at + shortest) + shortest * c->world.stagger * rank);
 }
 
-/* Steps (runtime/replica.py and the modules that it uses) --------------------------------------------------------- */
+/* Steps (runtime/replica/replica.py and the modules that it uses) --------------------------------------------------------- */
 
 static void record_leader(Cluster *c, Member *m, int64_t token) {
     Leadership new = {token, m - c->members};

@@ -9,7 +9,7 @@ from itertools import permutations
 from random import Random
 from typing import Any
 
-from oneleader.runtime.process import Name, Process
+from oneleader.runtime.protocol.process import Name, Process
 from oneleader.runtime.simulation.cluster import cluster_of
 from oneleader.runtime.simulation.world import Link
 from oneleader.sizing.trials.distributions import draw

@@ -26,9 +26,9 @@ from oneleader.modelcheck.native.compilation.build import (
 from oneleader.modelcheck.native.compilation.precompile import finish_build, start_build
 from oneleader.modelcheck.native.errors import BuildError
 from oneleader.runtime.configuration.lease_terms import MAX_PROMISE_SECONDS, LeaseTerms
-from oneleader.runtime.execution.fast_failover import PREVOTE_STAGGER_FRACTION, STAGGER_FRACTION
-from oneleader.runtime.lease.confirmation import MAX_SENT_MESSAGES
-from oneleader.runtime.process import Name, Process, Timer
+from oneleader.runtime.protocol.process import Name, Process, Timer
+from oneleader.runtime.replica.fast_failover import PREVOTE_STAGGER_FRACTION, STAGGER_FRACTION
+from oneleader.runtime.replica.lease.confirmation import MAX_SENT_MESSAGES
 from oneleader.runtime.simulation.cluster import LeaseSettings, cluster_of
 from oneleader.sizing.trials.cluster import Processes, Timings, TrialCluster
 from oneleader.sizing.trials.distributions import Constant, Distribution, Uniform

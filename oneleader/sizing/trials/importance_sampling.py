@@ -25,7 +25,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from itertools import accumulate
 
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.sizing.trials.biased_draws import Tilt, build_proposal
 from oneleader.sizing.trials.trials import LIMIT_SECONDS, Processes, Timings, Trial
 from oneleader.sizing.trials.world import World

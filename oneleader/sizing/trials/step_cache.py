@@ -8,9 +8,9 @@ from typing import Any, Generic, TypeVar, assert_never
 
 import msgspec
 
-from oneleader.runtime.process import Everyone, Name, Process
-from oneleader.runtime.steps import Impossible, Reset, Send, Step, Stop
-from oneleader.runtime.wire import Letter, NumberTooLargeError, codec_of, fields_of
+from oneleader.runtime.protocol.process import Everyone, Name, Process
+from oneleader.runtime.protocol.steps import Impossible, Reset, Send, Step, Stop
+from oneleader.runtime.protocol.wire import Letter, NumberTooLargeError, codec_of, fields_of
 
 # These constants are repeated in cluster.c.
 MAX_TIMERS, NONE = 8, -1

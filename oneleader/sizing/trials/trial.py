@@ -11,7 +11,7 @@ from functools import partial
 from random import Random
 
 from oneleader.runtime.configuration.lease_terms import LeaseTerms
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.sizing.trials.cluster import Processes, ReplicaCluster, Timings, TrialCluster
 from oneleader.sizing.trials.compiled_cluster import CompiledCluster, CompiledProcesses
 from oneleader.sizing.trials.distributions import draw

@@ -6,7 +6,7 @@ import math
 from dataclasses import replace
 
 from oneleader.runtime.configuration.given import GivenValues
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.simulation.cluster import LeaseSettings
 from oneleader.sizing.trials.distributions import Constant, Distribution, Uniform, scale_distribution
 from oneleader.spec.immutable import immutable

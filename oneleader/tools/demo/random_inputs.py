@@ -36,7 +36,7 @@ async def ask(node: Any, process: Any, random: Random) -> None:
 def main() -> int:
     """Run the package's own command with random requests added, and return its exit status."""
     package = sys.argv.pop(1)
-    command = import_module("oneleader.runtime.at_work")
+    command = import_module("oneleader.runtime.hosting.running")
     open_node = command.open_node
 
     @contextlib.asynccontextmanager

@@ -18,8 +18,8 @@ from oneleader.modelcheck.trace_validation.mixed_versions import Side, build_sid
 from oneleader.modelcheck.trace_validation.monitor import Monitor, PropertyViolatedError, create_monitor
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster, build_unchecked_cluster
 from oneleader.runtime.cluster.membership import ADD, REMOVE
-from oneleader.runtime.process import Name, Process
-from oneleader.runtime.replica import TakenStep
+from oneleader.runtime.protocol.process import Name, Process
+from oneleader.runtime.replica.replica import TakenStep
 from oneleader.runtime.simulation.cluster import (
     Cluster,
     ImpossibleStepError,

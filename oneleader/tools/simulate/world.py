@@ -13,7 +13,8 @@ from oneleader.modelcheck.semantics.reference import enumerate_values
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
 from oneleader.runtime.cluster.membership import ADD, REMOVE
 from oneleader.runtime.configuration.lease_terms import DEFAULT_CLEANUP_SECONDS
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
+from oneleader.runtime.replica.step_down import GIVE_UP, TRANSFER
 from oneleader.runtime.simulation.schedule import (
     DEADLY,
     AnyNumber,
@@ -25,7 +26,6 @@ from oneleader.runtime.simulation.schedule import (
     generate_steady_inputs,
 )
 from oneleader.runtime.simulation.world import Link
-from oneleader.runtime.step_down import GIVE_UP, TRANSFER
 from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.environment import (
     StateLoss,

@@ -12,7 +12,7 @@ from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Answer
-from oneleader.runtime.steps import Send
+from oneleader.runtime.protocol.steps import Send
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.overrides import check_from
 from tests.modelcheck.proof.controls_support import expect_refutation

@@ -39,7 +39,7 @@ def test_run_caches_generated_node_and_passes_command(tmp_path: Path, monkeypatc
     done = subprocess.run(became[-1], capture_output=True, text=True, check=False)
     assert (done.returncode, done.stdout) == (7, "oneleader run --node node2 node.toml -- ./work --all\n")
     assert [path.name.partition("-")[0] for path in (tmp_path / "nodes").iterdir()] == ["production"]
-    monkeypatch.setattr(command, "vendor_runtime", lambda *_: [Module("runtime/node.py", "mended = True\n")])
+    monkeypatch.setattr(command, "vendor_runtime", lambda *_: [Module("runtime/node/api.py", "mended = True\n")])
     command.run_node(RunOptions(Path("node.toml"), ("./work",)))
     assert made == ["elector"] * 2
 

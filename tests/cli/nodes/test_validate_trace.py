@@ -13,12 +13,12 @@ from jsonschema import Draft202012Validator
 from oneleader.generated.raft.node import PROCESS
 from oneleader.modelcheck.trace_validation.trace_file import read_traces
 from oneleader.modelcheck.trace_validation.validate import validate
-from oneleader.runtime.config import Settings, read_config, settings_of
-from oneleader.runtime.process import Name
-from oneleader.runtime.replica import TakenStep
+from oneleader.runtime.configuration.reading import Settings, read_config, settings_of
+from oneleader.runtime.protocol.process import Name
+from oneleader.runtime.replica.replica import TakenStep
+from oneleader.runtime.replica.step_down import resign
+from oneleader.runtime.replica.trace import record_trace
 from oneleader.runtime.simulation.cluster import cluster_of
-from oneleader.runtime.step_down import resign
-from oneleader.runtime.trace import record_trace
 from oneleader.spec.analysis.identity import spec_names
 from tests.docs.schemas import build_exact_schema
 from tests.modelcheck.trace_validation.runs import RAFT, Files, edit_line, simulated
@@ -218,7 +218,7 @@ def test_recorder_stops_and_logs_on_write_error(
         raise OSError(28, "No space left on device")
 
     with record_trace(tmp_path / "trace", settings_for(tmp_path, "node1"), PROCESS) as record:
-        monkeypatch.setattr("oneleader.runtime.trace._append", full)
+        monkeypatch.setattr("oneleader.runtime.replica.trace._append", full)
         record(taken[0])
         monkeypatch.undo()
         record(taken[0])  # it does not go on after a gap

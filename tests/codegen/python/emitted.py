@@ -20,9 +20,9 @@ from oneleader.modelcheck.semantics.reference import (
 )
 from oneleader.modelcheck.translation_validation.validate import Difference, find_differences
 from oneleader.modelcheck.translation_validation.wiring import Names
-from oneleader.runtime.process import Process
-from oneleader.runtime.steps import Impossible, Reset, Send, Stop
-from oneleader.runtime.steps import Step as Taken
+from oneleader.runtime.protocol.process import Process
+from oneleader.runtime.protocol.steps import Impossible, Reset, Send, Stop
+from oneleader.runtime.protocol.steps import Step as Taken
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check

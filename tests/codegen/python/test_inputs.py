@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from oneleader.codegen.python.in_memory import load_modules
-from oneleader.runtime.replica import Replica, World
+from oneleader.runtime.persistence.storage import MemoryStorage
+from oneleader.runtime.replica.replica import Replica, World
 from oneleader.runtime.simulation.loop import VirtualLoop
-from oneleader.runtime.storage import MemoryStorage
 from tests.codegen.python.emitted import found_in, protocol_of, texts_of
 
 ASKED = """protocol asked

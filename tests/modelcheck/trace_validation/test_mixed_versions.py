@@ -20,8 +20,8 @@ from oneleader.modelcheck.trace_validation.trace_file import InvalidTraceError, 
 from oneleader.modelcheck.trace_validation.validate import ValidationResult, validate
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.modelcheck.upgrades.mixed_cluster import build_unchecked_cluster
-from oneleader.runtime.process import Name
-from oneleader.runtime.replica import TakenStep
+from oneleader.runtime.protocol.process import Name
+from oneleader.runtime.replica.replica import TakenStep
 from oneleader.runtime.simulation.cluster import cluster_of
 from oneleader.runtime.simulation.record import Recorder
 from oneleader.spec.analysis.upgrade import compare_for_upgrade, parse_initializers

@@ -10,8 +10,8 @@ from oneleader.modelcheck.trace_validation.validate import validate
 from oneleader.spec.typechecking.typecheck import load
 from tests.paths import ROOT
 from tests.runtime.cluster.admission_support import wait_until_all_follow
-from tests.runtime.lease.cluster_support import open_cluster
-from tests.runtime.rejoin.test_nodes import change_leader, read_files, restart_with, wait_until_rejoined
+from tests.runtime.cluster.rejoin.test_nodes import change_leader, read_files, restart_with, wait_until_rejoined
+from tests.runtime.replica.lease.cluster_support import open_cluster
 
 PRODUCTION, _ = load(ROOT / "spec" / "protocols" / "production.elect")
 

@@ -282,7 +282,7 @@ BEFORE_STATE = "class State("
 BY_HAND: tuple[tuple[str, str, str, str], ...] = (
     (NODE, "shadowed builtin", BEFORE_STATE, "def len(of: object) -> int:\n    return 3\n\n\n" + BEFORE_STATE),
     (NODE, "shadowed builtin", BEFORE_STATE, "def natural(of: int) -> int:\n    return of\n\n\n" + BEFORE_STATE),
-    (NODE, "imported from elsewhere", "from oneleader.runtime.steps import", "from elsewhere.steps import"),
+    (NODE, "imported from elsewhere", "from oneleader.runtime.protocol.steps import", "from elsewhere.steps import"),
     (NODE, "imported from elsewhere", "from .messages import", "from .other.messages import"),
     (NODE, "imported from elsewhere", "import msgspec", "import json as msgspec"),
     (MESSAGES, "imported from elsewhere", "import msgspec", "import json as msgspec"),

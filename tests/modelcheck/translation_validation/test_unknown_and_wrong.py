@@ -165,8 +165,8 @@ WRONG = {
     ),
     "a name that is not imported": ("import Step, Turn", "import Step"),
     "a message that is not imported": ("    HeartbeatAck,\n    Message,", "    Message,"),
-    "another runtime": ("from oneleader.runtime.process import", "from another.process import"),
-    "modules of two runtimes": ("from oneleader.runtime.steps import", "from another.steps import"),
+    "another runtime": ("from oneleader.runtime.protocol.process import", "from another.process import"),
+    "modules of two runtimes": ("from oneleader.runtime.protocol.steps import", "from another.steps import"),
     "the quorum definition": (QUORUM, 'return 2 * len(s) >= len(now.everyone["node"])'),
     "what confirms a leader": ("return quorum(Now(0, everyone, initial(everyone)), some)", "return True"),
     "whom a quorum is asked of": (
@@ -241,7 +241,7 @@ def test_misleading_source_encoding_is_detected() -> None:
 
 
 MAINS = {
-    "another runtime": ("from oneleader.runtime.main import", "from another.main import"),
+    "another runtime": ("from oneleader.runtime.cli.main import", "from another.main import"),
     "another main": ("def run()", "def main(of: object) -> int:\n    return 0\n\n\ndef run()"),
     "a change of a process": ("def run()", 'object.__setattr__(node.PROCESS, "timeout", None)\n\n\ndef run()'),
     "another process": ('"node": node.PROCESS', '"node": node.OTHER'),

@@ -12,7 +12,7 @@ from oneleader.modelcheck.upgrades.mixed_cluster import World, build_mixed_clust
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
 from oneleader.spec.analysis.upgrade import IncompatibleSpecsError, compare_for_upgrade, parse_initializers
 from oneleader.tools.simulate.runs import load_processes
-from tests.runtime.application.register_support import SPEC, add_second_number
+from tests.runtime.node.application.register_support import SPEC, add_second_number
 from tests.support.commands import run_cli
 
 pytestmark = pytest.mark.slow

@@ -13,9 +13,9 @@ from cryptography.x509 import load_pem_x509_certificate
 
 from oneleader.generated.raft.node import PROCESS
 from oneleader.runtime.cli.certificates import CertificateError, CertificateRequest, make
+from oneleader.runtime.cli.main import BAD_CONFIG, main
 from oneleader.runtime.cli.signing import is_signed_by
-from oneleader.runtime.main import BAD_CONFIG, main
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.transport.tls import TlsFiles, contexts, explain_rejection
 
 NODES = (Name("node", 0), Name("node", 1))

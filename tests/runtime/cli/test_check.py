@@ -9,9 +9,9 @@ import pytest
 
 from oneleader.generated.raft.node import PROCESS
 from oneleader.runtime.cli.check import BAD_CONFIG, FAILED, Finding, run_checks
-from oneleader.runtime.config import Config, TlsConfig, settings_of
-from oneleader.runtime.process import Name
-from oneleader.runtime.storage import Identity, Storage
+from oneleader.runtime.configuration.reading import Config, TlsConfig, settings_of
+from oneleader.runtime.persistence.storage import Identity, Storage
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.transport.tls import TlsFiles
 from tests.runtime.transport.certificates import authority
 

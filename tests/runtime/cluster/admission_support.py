@@ -6,7 +6,7 @@ from typing import ClassVar
 
 from oneleader import AsyncElection
 from oneleader.generated.production.node import PROCESS
-from oneleader.runtime.http import _check_health
+from oneleader.runtime.hosting.http import _check_health
 from tests.support.waiting import eventually_async
 
 

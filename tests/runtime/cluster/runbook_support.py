@@ -13,13 +13,13 @@ from oneleader import AsyncElection
 from oneleader.api.guarantees import check_runtime_support
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.package import generate_package
-from oneleader.runtime.main import main
+from oneleader.runtime.cli.main import main
 from oneleader.spec.analysis.upgrade import compare_for_upgrade
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check, load
 from tests.modelcheck.proof.trusted.runtime_models.edits_support import edit, edit_text
-from tests.runtime.lease.cluster_support import Cluster
+from tests.runtime.replica.lease.cluster_support import Cluster
 from tests.support.idle_clock import run_on_idle_clock
 from tests.support.ports import free_ports
 from tests.support.steady_inputs import add_position, report_steadily

@@ -10,19 +10,19 @@ import pytest
 from oneleader import AsyncElection
 from oneleader.generated.production.node import PROCESS
 from oneleader.runtime.cluster import admission
-from oneleader.runtime.config import ConfigError, load_settings
-from oneleader.runtime.lifecycle.state_file import open_state
-from oneleader.runtime.process import Name
-from oneleader.runtime.rejoin import bootstrap, peer_registry
-from oneleader.runtime.services.founding import found_cluster
-from oneleader.runtime.storage import ForeignStateError
+from oneleader.runtime.cluster.rejoin import bootstrap, peer_registry
+from oneleader.runtime.configuration.reading import ConfigError, load_settings
+from oneleader.runtime.hosting.services.founding import found_cluster
+from oneleader.runtime.node.lifecycle.state_file import open_state
+from oneleader.runtime.persistence.storage import ForeignStateError
+from oneleader.runtime.protocol.process import Name
 from tests.runtime.cluster.admission_support import (
     ElectionWithoutRejoining,
     wait_for_dials,
     wait_until_all_follow,
     wipe,
 )
-from tests.runtime.lease.cluster_support import open_cluster
+from tests.runtime.replica.lease.cluster_support import open_cluster
 from tests.support.waiting import eventually_async
 
 pytestmark = pytest.mark.slow

@@ -13,8 +13,8 @@ import pytest
 
 from oneleader.generated.raft.node import PROCESS
 from oneleader.runtime.cluster.config_consistency import MAX_RUNS_PER_PEER, ConsistencyChecker
-from oneleader.runtime.node import open_node
-from oneleader.runtime.process import Name, Timer
+from oneleader.runtime.node.api import open_node
+from oneleader.runtime.protocol.process import Name, Timer
 from oneleader.runtime.transport.addresses import Address
 from tests.runtime.node_support import LONG, SECONDS, SHORT, settings
 

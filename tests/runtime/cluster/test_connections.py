@@ -7,7 +7,7 @@ import socket
 import pytest
 
 from oneleader import AsyncElection
-from oneleader.runtime.main import main
+from oneleader.runtime.cli.main import main
 from oneleader.runtime.transport.addresses import parse_address
 from oneleader.runtime.transport.peer_connections import NEWS_SECONDS
 from tests.runtime.cluster.runbook_support import HOST_NAMES, NUMBERED, wait_for

@@ -12,10 +12,10 @@ import pytest
 
 from oneleader import Election
 from oneleader.generated.production.node import PROCESS
-from oneleader.runtime.node import open_node
-from oneleader.runtime.services import control, control_socket, volume_socket
-from oneleader.runtime.services.control_socket import locate_control_file
-from oneleader.runtime.services.members import MembersRequest, ask
+from oneleader.runtime.hosting.services import control, control_socket, volume_socket
+from oneleader.runtime.hosting.services.control_socket import locate_control_file
+from oneleader.runtime.hosting.services.members import MembersRequest, ask
+from oneleader.runtime.node.api import open_node
 from tests.support.ports import free_ports
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
 

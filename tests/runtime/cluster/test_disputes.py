@@ -14,7 +14,7 @@ from tests.runtime.cluster.admission_support import (
     wait_until_all_follow,
     wipe,
 )
-from tests.runtime.lease.cluster_support import open_cluster
+from tests.runtime.replica.lease.cluster_support import open_cluster
 from tests.support.waiting import eventually_async
 
 pytestmark = pytest.mark.slow

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from oneleader.runtime.services import founding
+from oneleader.runtime.hosting.services import founding
 from tests.runtime.cluster.runbook_support import NUMBERED, wait_for
 
 pytestmark = pytest.mark.slow

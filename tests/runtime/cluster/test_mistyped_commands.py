@@ -7,7 +7,7 @@ import pytest
 
 from oneleader import ConfigError
 from oneleader.runtime.cluster import membership
-from oneleader.runtime.leadership import leader_move
+from oneleader.runtime.node.leadership import leader_move
 from tests.runtime.cluster.runbook_support import HOST_NAMES, NUMBERED, wait_for
 
 pytestmark = pytest.mark.slow

@@ -5,9 +5,9 @@ from http import HTTPStatus
 import pytest
 
 from oneleader.runtime.cluster.removals import Departures, RemovedError
-from oneleader.runtime.http import _check_health
-from oneleader.runtime.lifecycle.state_file import check_state
-from oneleader.runtime.storage import ForeignStateError
+from oneleader.runtime.hosting.http import _check_health
+from oneleader.runtime.node.lifecycle.state_file import check_state
+from oneleader.runtime.persistence.storage import ForeignStateError
 from oneleader.runtime.transport.stats import Reason
 from tests.runtime.cluster.runbook_support import HOST_NAMES, NUMBERED, wait_for
 

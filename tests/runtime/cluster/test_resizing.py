@@ -11,7 +11,7 @@ from oneleader.spec.typechecking.typecheck import load
 from oneleader.tools.simulate.runs import load_processes
 from tests.paths import ROOT
 from tests.runtime.cluster.admission_support import list_first, wipe
-from tests.runtime.lease.cluster_support import open_cluster
+from tests.runtime.replica.lease.cluster_support import open_cluster
 
 pytestmark = pytest.mark.slow
 

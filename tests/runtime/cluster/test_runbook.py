@@ -10,11 +10,11 @@ from functools import partial
 
 import pytest
 
+from oneleader.runtime.cli.main import main
 from oneleader.runtime.cluster.wanted_members import WantedMembersReconciler
-from oneleader.runtime.config import load_settings
-from oneleader.runtime.lifecycle.node_disk import NodeDisk
-from oneleader.runtime.main import main
-from oneleader.runtime.storage import ForeignStateError
+from oneleader.runtime.configuration.reading import load_settings
+from oneleader.runtime.node.lifecycle.node_disk import NodeDisk
+from oneleader.runtime.persistence.storage import ForeignStateError
 from tests.runtime.cluster import runbook_support
 from tests.runtime.cluster.runbook_support import HOST_NAMES, NUMBERED, wait_for
 
@@ -78,7 +78,7 @@ def test_move_a_node_to_another_host(follow, spec, keeps_disk):
 
 @with_each_spec
 def test_reload_reports_what_it_could_not_apply(follow, spec, monkeypatch):
-    monkeypatch.setattr("oneleader.runtime.services.reloading.MOVE_WAIT_SECONDS", 0.2)
+    monkeypatch.setattr("oneleader.runtime.hosting.services.reloading.MOVE_WAIT_SECONDS", 0.2)
 
     async def procedure(hosts):
         leader, other, _ = await hosts.found()

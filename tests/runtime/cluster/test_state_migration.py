@@ -19,8 +19,8 @@ from oneleader.runtime.cluster.state_migration import (
     find_concurrent_predecessor,
     make_migration,
 )
-from oneleader.runtime.process import Name, Process
-from oneleader.runtime.storage import ForeignStateError, Identity, Storage, StorageError
+from oneleader.runtime.persistence.storage import ForeignStateError, Identity, Storage, StorageError
+from oneleader.runtime.protocol.process import Name, Process
 from oneleader.spec.analysis.identity import spec_names
 from oneleader.spec.analysis.upgrade import compare_for_upgrade, parse_initializers
 from oneleader.spec.builtin import list_builtin_specs

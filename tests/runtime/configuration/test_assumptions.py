@@ -13,8 +13,8 @@ from oneleader.codegen.python.wheel import Wheel
 from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.translation_validation.validate import find_differences
 from oneleader.modelcheck.translation_validation.wiring import Names
-from oneleader.runtime.config import ConfigError, load_settings
 from oneleader.runtime.configuration.given import bind_given
+from oneleader.runtime.configuration.reading import ConfigError, load_settings
 from oneleader.runtime.transport.handshake import Handshake, Terms, advance_handshake, opening
 from oneleader.runtime.transport.stats import Reason
 from oneleader.spec.builtin import list_builtin_specs

@@ -17,7 +17,7 @@ from oneleader.runtime.configuration.durations import (
     parse_duration,
     resolve_timers,
 )
-from oneleader.runtime.process import Process, Timer
+from oneleader.runtime.protocol.process import Process, Timer
 
 KINDS: dict[str, Process[Any, Any]] = {"client": PROCESS, "lock_service": LOCK_SERVICE}
 GOOD = {"lease": "10 s", "deadline": "7 s", "asked": "7 s", "pace": "1 s"}

@@ -17,9 +17,9 @@ from oneleader.codegen.python.wheel import Wheel
 from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from oneleader.modelcheck.translation_validation.validate import find_differences
 from oneleader.modelcheck.translation_validation.wiring import Names
-from oneleader.runtime.config import ConfigError, load_settings
 from oneleader.runtime.configuration.given import bind_given
-from oneleader.runtime.node import open_node
+from oneleader.runtime.configuration.reading import ConfigError, load_settings
+from oneleader.runtime.node.api import open_node
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check, load
@@ -109,7 +109,7 @@ def test_invalid_values_are_rejected(process, change, message):
         ("node.py", "range(1, 3)", "range(1, 4)"),
         ("__init__.py", "\n__all__", "\nprint()\n__all__"),
         ("__init__.py", "    processes = _PROCESSES\n", "    processes = _PROCESSES\n    token = None\n"),
-        ("__init__.py", "oneleader.runtime.election", "elsewhere"),
+        ("__init__.py", "oneleader.runtime.hosting.election", "elsewhere"),
     ],
 )
 def test_validation_accepts_only_the_generated_code(file, old, new):

@@ -8,7 +8,7 @@ from oneleader import AsyncElection, Election
 from oneleader.generated.lease.client import PROCESS as CLIENT
 from oneleader.generated.lease.lock_service import PROCESS as SERVICE
 from oneleader.generated.production.node import PROCESS
-from oneleader.runtime.config import ConfigError, load_settings
+from oneleader.runtime.configuration.reading import ConfigError, load_settings
 
 CONFIG = {"cluster": "test", "node": "node1", "state": "state", "members": {"node1": "127.0.0.1:1"}}
 

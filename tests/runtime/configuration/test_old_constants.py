@@ -8,9 +8,9 @@ import pytest
 from oneleader import api
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.package import generate_package
-from oneleader.runtime.config import load_settings
-from oneleader.runtime.lifecycle.state_file import open_state
-from oneleader.runtime.storage import ForeignStateError
+from oneleader.runtime.configuration.reading import load_settings
+from oneleader.runtime.node.lifecycle.state_file import open_state
+from oneleader.runtime.persistence.storage import ForeignStateError
 from oneleader.spec.analysis.upgrade import IncompatibleSpecsError, compare_for_upgrade, parse_initializers
 from oneleader.spec.diagnostics import SpecError
 

@@ -8,9 +8,9 @@ import msgspec
 import pytest
 
 from oneleader.generated.raft.node import PROCESS
-from oneleader.runtime.config import Config, ConfigError, read_config, settings_of
-from oneleader.runtime.main import main
-from oneleader.runtime.process import Name
+from oneleader.runtime.cli.main import main
+from oneleader.runtime.configuration.reading import Config, ConfigError, read_config, settings_of
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.transport.addresses import Address
 from tests.docs.markdown import blocks
 from tests.paths import ROOT

@@ -9,8 +9,8 @@ from oneleader.codegen.python.in_memory import load_modules
 from oneleader.generated.production.node import PROCESS
 from oneleader.generated.production.testing import Cluster
 from oneleader.modelcheck.analysis.shiftable_numbers import can_shift
-from oneleader.runtime.config import ConfigError, load_settings, settings_of
-from oneleader.runtime.process import Given, Rejoining
+from oneleader.runtime.configuration.reading import ConfigError, load_settings, settings_of
+from oneleader.runtime.protocol.process import Given, Rejoining
 from tests.runtime.cluster.runbook_support import generate_files, load_spec
 
 pytestmark = pytest.mark.slow

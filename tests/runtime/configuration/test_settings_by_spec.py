@@ -6,7 +6,7 @@ import re
 import pytest
 
 from oneleader.codegen.python.in_memory import load_modules
-from oneleader.runtime.config import ConfigError, load_settings
+from oneleader.runtime.configuration.reading import ConfigError, load_settings
 from oneleader.runtime.configuration.schema import KEYS
 from tests.paths import ROOT
 from tests.runtime.cluster.runbook_support import HOST_NAMES, NUMBERED, follow, generate_files

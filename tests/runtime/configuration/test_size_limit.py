@@ -7,10 +7,10 @@ import pytest
 
 from oneleader import AsyncElection
 from oneleader.generated.production.node import PROCESS
-from oneleader.runtime.config import ConfigError, load_settings
-from oneleader.runtime.lifecycle.state_file import can_rejoin
+from oneleader.runtime.configuration.reading import ConfigError, load_settings
+from oneleader.runtime.node.lifecycle.state_file import can_rejoin
 from tests.runtime.cluster.runbook_support import follow
-from tests.runtime.lease.cluster_support import open_cluster
+from tests.runtime.replica.lease.cluster_support import open_cluster
 from tests.support.waiting import eventually_async
 
 pytestmark = pytest.mark.slow

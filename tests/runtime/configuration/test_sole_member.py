@@ -14,8 +14,8 @@ from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Answer
-from oneleader.runtime.config import Config, settings_of
-from oneleader.runtime.node import open_node
+from oneleader.runtime.configuration.reading import Config, settings_of
+from oneleader.runtime.node.api import open_node
 from oneleader.spec.analysis.identity import COMPATIBLE, identity
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.source import Source

@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from oneleader.generated.production.node import PROCESS
-from oneleader.runtime.config import Config, ConfigError, load_settings, settings_of
-from oneleader.runtime.main import main
-from oneleader.runtime.process import Name
+from oneleader.runtime.cli.main import main
+from oneleader.runtime.configuration.reading import Config, ConfigError, load_settings, settings_of
+from oneleader.runtime.protocol.process import Name
 
 KINDS = {"node": PROCESS}
 MEMBERS = {f"web-{number}": f"web-{number}.web:7000" for number in range(3)}

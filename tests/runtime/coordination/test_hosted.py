@@ -13,13 +13,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from oneleader.generated.raft.node import PROCESS
-from oneleader.runtime.config import Config, settings_of
+from oneleader.runtime.configuration.reading import Config, settings_of
 from oneleader.runtime.coordination.drivers.hosted_table import GRANTS_PER_TERM, Table
 from oneleader.runtime.coordination.drivers.hosted_wire import Request
 from oneleader.runtime.coordination.hosted import HostedLock
 from oneleader.runtime.coordination.service import UnavailableError
-from oneleader.runtime.node import Node, open_node
-from oneleader.runtime.services.lock_hosting import CannotHostError, Host, hosting
+from oneleader.runtime.hosting.services.lock_hosting import CannotHostError, Host, hosting
+from oneleader.runtime.node.api import Node, open_node
 from oneleader.runtime.transport.addresses import Address, parse_address
 from tests.support.founding import found
 from tests.support.ports import free_ports

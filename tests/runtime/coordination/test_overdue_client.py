@@ -6,8 +6,8 @@ import contextlib
 import pytest
 
 from oneleader.generated.lease import AsyncElection
-from oneleader.runtime.leadership import healthy_peers
-from oneleader.runtime.term import Term
+from oneleader.runtime.node.leadership import healthy_peers
+from oneleader.runtime.node.term import Term
 from tests.support.waiting import eventually_async
 
 pytestmark = pytest.mark.slow

@@ -13,13 +13,13 @@ import pytest
 
 from oneleader.generated.lease.client import PROCESS
 from oneleader.generated.raft.node import PROCESS as RAFT
-from oneleader.runtime.config import Config, ConfigError, settings_of
+from oneleader.runtime.configuration.reading import Config, ConfigError, settings_of
 from oneleader.runtime.coordination import SERVICE
 from oneleader.runtime.coordination.service import Grant, UnavailableError
 from oneleader.runtime.coordination.transport import CoordinationTransport, NotAClientError
-from oneleader.runtime.node import open_node
+from oneleader.runtime.node.api import open_node
+from oneleader.runtime.protocol.wire import Letter, codec_of
 from oneleader.runtime.transport.stats import DropReason
-from oneleader.runtime.wire import Letter, codec_of
 from tests.runtime.coordination.transport_support import (
     KINDS,
     SECONDS,
@@ -116,7 +116,7 @@ def test_late_grant_is_renewed_before_application_is_notified(tmp_path: Path) ->
 
 def test_resign_releases_lock_to_another_client(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
-        "oneleader.runtime.leadership.handover.CAMPAIGN_DELAY_FACTOR", 100
+        "oneleader.runtime.node.leadership.handover.CAMPAIGN_DELAY_FACTOR", 100
     )  # however busy the machine is
 
     async def main() -> None:

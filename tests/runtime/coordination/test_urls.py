@@ -15,11 +15,11 @@ from hypothesis import strategies as st
 
 from bench.support.servers import Server
 from oneleader.generated.lease.client import PROCESS
-from oneleader.runtime.at_work import run_node
-from oneleader.runtime.config import Config, ConfigError, Settings, read_settings, settings_of
+from oneleader.runtime.cli.main import main
+from oneleader.runtime.configuration.reading import Config, ConfigError, Settings, read_settings, settings_of
 from oneleader.runtime.coordination.addresses import MAKERS, CoordinationUrlError, service_at
 from oneleader.runtime.coordination.urls import SCHEMES, parse_lock_url, redact
-from oneleader.runtime.main import main
+from oneleader.runtime.hosting.running import run_node
 from tests.runtime.coordination.transport_support import KINDS, TIMERS, leading
 
 

@@ -13,10 +13,10 @@ from typing import Any
 from oneleader.generated.lease.client import PROCESS
 from oneleader.generated.lease.lock_service import PROCESS as LOCK_SERVICE
 from oneleader.generated.lease.storage import PROCESS as STORAGE
-from oneleader.runtime.config import Config, Settings, settings_of
+from oneleader.runtime.configuration.reading import Config, Settings, settings_of
 from oneleader.runtime.coordination.service import Grant, UnavailableError
-from oneleader.runtime.node import Node, open_node
-from oneleader.runtime.process import Process
+from oneleader.runtime.node.api import Node, open_node
+from oneleader.runtime.protocol.process import Process
 
 KINDS: dict[str, Process[Any, Any]] = {"client": PROCESS, "lock_service": LOCK_SERVICE, "storage": STORAGE}
 TIMERS = {"lease": "400 ms", "deadline": "250 ms", "asked": "250 ms", "pace": "50 ms"}

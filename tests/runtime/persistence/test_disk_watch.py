@@ -11,13 +11,13 @@ from pathlib import Path
 import pytest
 
 from oneleader.generated.raft.node import PROCESS
-from oneleader.runtime.node import Node
+from oneleader.runtime.node.api import Node
 from oneleader.runtime.persistence import disk_watch
 from oneleader.runtime.persistence.disk_watch import watch_disk
-from oneleader.runtime.process import Name
-from oneleader.runtime.storage import Identity, Storage, StorageError
-from tests.runtime.lease.cluster_support import open_cluster
+from oneleader.runtime.persistence.storage import Identity, Storage, StorageError
+from oneleader.runtime.protocol.process import Name
 from tests.runtime.node_support import SECONDS, cluster_of_three
+from tests.runtime.replica.lease.cluster_support import open_cluster
 from tests.support.waiting import eventually_async
 
 

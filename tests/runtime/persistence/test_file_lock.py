@@ -13,8 +13,8 @@ import pytest
 
 from oneleader.modelcheck.base.threads import allow_fork_beside_own_threads
 from oneleader.runtime.persistence import file_lock
-from oneleader.runtime.process import Name
-from oneleader.runtime.storage import Identity, Storage, StorageInUseError
+from oneleader.runtime.persistence.storage import Identity, Storage, StorageInUseError
+from oneleader.runtime.protocol.process import Name
 from tests.paths import ROOT
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="needs open file description locks")

@@ -4,8 +4,8 @@ import shutil
 
 import pytest
 
-from oneleader.runtime.process import Name
-from oneleader.runtime.storage import Identity, Storage
+from oneleader.runtime.persistence.storage import Identity, Storage
+from oneleader.runtime.protocol.process import Name
 
 IDENTITY = Identity("test", ("spec",), "test", {"node": 3}, Name("node", 0))
 

@@ -14,11 +14,11 @@ from pathlib import Path
 import pytest
 
 from oneleader.generated.raft.node import PROCESS
+from oneleader.runtime.cli.main import main
 from oneleader.runtime.fencing import Fenced, SQLiteTokens, fenced
-from oneleader.runtime.main import main
 from oneleader.runtime.persistence.sqlite_version import UnsupportedSQLiteError
-from oneleader.runtime.process import Name
-from oneleader.runtime.storage import Identity, Storage
+from oneleader.runtime.persistence.storage import Identity, Storage
+from oneleader.runtime.protocol.process import Name
 from tests.paths import ROOT
 
 NEWER_SYNTAX = re.compile(

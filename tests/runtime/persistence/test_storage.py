@@ -26,8 +26,7 @@ import pytest
 
 from oneleader.runtime.persistence.identity import ALIASES, identity_rows
 from oneleader.runtime.persistence.rows import row, verify_rows
-from oneleader.runtime.process import Name
-from oneleader.runtime.storage import (
+from oneleader.runtime.persistence.storage import (
     DurableStore,
     ForeignStateError,
     Identity,
@@ -36,6 +35,7 @@ from oneleader.runtime.storage import (
     StorageError,
     StorageInUseError,
 )
+from oneleader.runtime.protocol.process import Name
 from tests.runtime.persistence.disk import Disk, Event, Files, Said, Sync, child, contents, put, traced
 
 pytestmark = pytest.mark.slow
@@ -49,8 +49,8 @@ Fields = dict[str, bytes]
 
 PROGRAM = """
 import os
-from oneleader.runtime.process import Name
-from oneleader.runtime.storage import ForeignStateError, Identity, Storage, StorageError, StorageInUseError
+from oneleader.runtime.protocol.process import Name
+from oneleader.runtime.persistence.storage import ForeignStateError, Identity, Storage, StorageError, StorageInUseError
 path, identity = sys.argv[1], Identity("raft", ("ab" * 32,), "blue", {"node": 3}, Name("node", 0))
 def say(text):
     os.write(1, (text + "\\n").encode())
@@ -711,7 +711,7 @@ BEFORE_FIX, AFTER_FIX = (replace(IDENTITY, spec=(name, TEXT)) for name in ("1:aa
 def write_as_before_0_4_0(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     rows = [entry for entry in identity_rows(BEFORE_FIX) if entry.name != ALIASES]
     with monkeypatch.context() as patch:
-        patch.setattr("oneleader.runtime.storage.identity_rows", lambda _: list(rows))
+        patch.setattr("oneleader.runtime.persistence.storage.identity_rows", lambda _: list(rows))
         Storage.open(path, BEFORE_FIX, new=numbered(2)).close()
 
 

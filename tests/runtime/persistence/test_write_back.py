@@ -9,12 +9,12 @@ from dataclasses import replace
 
 import pytest
 
-from oneleader.runtime import storage as storage_module
 from oneleader.runtime.persistence import file_lock, files
+from oneleader.runtime.persistence import storage as storage_module
 from oneleader.runtime.persistence.database import FieldWriter
 from oneleader.runtime.persistence.errors import StateLostError
-from oneleader.runtime.process import Name
-from oneleader.runtime.storage import Identity, Storage, StorageError, StorageInUseError
+from oneleader.runtime.persistence.storage import Identity, Storage, StorageError, StorageInUseError
+from oneleader.runtime.protocol.process import Name
 
 pytestmark = pytest.mark.slow
 

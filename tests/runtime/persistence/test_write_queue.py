@@ -14,21 +14,21 @@ import pytest
 
 from oneleader.generated.production.messages import Ask, Yes
 from oneleader.generated.production.node import PROCESS
+from oneleader.runtime.cluster.rejoin.peer_registry import Promises
 from oneleader.runtime.configuration.lease_terms import LeaseTerms
-from oneleader.runtime.lease import layer
-from oneleader.runtime.lease.layer import LeaseWorld
-from oneleader.runtime.lease.machine import Grant
 from oneleader.runtime.persistence import write_queue
+from oneleader.runtime.persistence.storage import StorageError
 from oneleader.runtime.persistence.write_queue import WriteQueue
-from oneleader.runtime.process import Name, Process
-from oneleader.runtime.rejoin.peer_registry import Promises
-from oneleader.runtime.replica import Replica, World
+from oneleader.runtime.protocol.process import Name, Process
+from oneleader.runtime.protocol.steps import Step
+from oneleader.runtime.protocol.wire import codec_of
+from oneleader.runtime.replica.lease import layer
+from oneleader.runtime.replica.lease.layer import LeaseWorld
+from oneleader.runtime.replica.lease.machine import Grant
+from oneleader.runtime.replica.replica import Replica, World
 from oneleader.runtime.simulation.application import Application, BlockLog
 from oneleader.runtime.simulation.loop import VirtualLoop
 from oneleader.runtime.simulation.world import ProcessLoop
-from oneleader.runtime.steps import Step
-from oneleader.runtime.storage import StorageError
-from oneleader.runtime.wire import codec_of
 
 CODEC = codec_of(PROCESS)
 TERMS = LeaseTerms(0.3, 0.1, 0.01)

@@ -12,11 +12,11 @@ import pytest
 
 from oneleader.codegen.python.package import generate_package
 from oneleader.runtime.cluster.state_migration import describe_predecessor_state
-from oneleader.runtime.process import Name, Process
+from oneleader.runtime.persistence.storage import Identity
+from oneleader.runtime.protocol.process import Name, Process
+from oneleader.runtime.protocol.wire import name_in
 from oneleader.runtime.simulation.cluster import Cluster, TwoLeadersError, cluster_of
 from oneleader.runtime.simulation.world import Link
-from oneleader.runtime.storage import Identity
-from oneleader.runtime.wire import name_in
 from oneleader.spec.analysis.upgrade import compare_for_upgrade, parse_initializers
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.protocol import Protocol

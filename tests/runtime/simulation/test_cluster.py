@@ -12,8 +12,8 @@ import pytest
 
 from oneleader.generated.production.node import PROCESS as PRODUCTION
 from oneleader.generated.raft.node import PROCESS
-from oneleader.runtime.process import Name
-from oneleader.runtime.replica import TakenStep
+from oneleader.runtime.protocol.process import Name
+from oneleader.runtime.replica.replica import TakenStep
 from oneleader.runtime.simulation.cluster import Cluster, TwoLeadersError, cluster_of
 from oneleader.runtime.simulation.loop import VirtualLoop
 from oneleader.runtime.simulation.world import Link, Network

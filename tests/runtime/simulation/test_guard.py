@@ -5,7 +5,7 @@ import pytest
 from oneleader.generated.production.node import PROCESS
 from oneleader.runtime.cluster.admission import Admission
 from oneleader.runtime.cluster.disputes import Disputes
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.simulation import guard
 from oneleader.runtime.simulation.cluster import LeaseSettings, TwoLeadersError, cluster_of
 from oneleader.runtime.simulation.schedule import Fault, FaultEvent, generate_faults, play

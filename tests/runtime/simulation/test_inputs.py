@@ -2,7 +2,7 @@
 
 import pytest
 
-from oneleader.runtime.application.input_queue import InputQueue
+from oneleader.runtime.node.application.input_queue import InputQueue
 from oneleader.runtime.simulation.cluster import LeaseSettings, cluster_of
 from oneleader.runtime.simulation.schedule import AnyNumber, generate_steady_inputs, play
 from oneleader.spec.builtin import list_builtin_specs

@@ -8,7 +8,7 @@ from oneleader.api.guarantees import check_runtime_support
 from oneleader.codegen.python.package import generate_package
 from oneleader.generated.production.node import PROCESS
 from oneleader.runtime.cluster.removals import Removals, RemovedError
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.simulation.application import OverlapError, TwoLeadersError
 from oneleader.runtime.simulation.cluster import LeaseSettings, cluster_of
 from oneleader.runtime.simulation.schedule import Fault, FaultEvent, play

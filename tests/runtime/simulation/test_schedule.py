@@ -7,7 +7,7 @@ from collections import Counter
 import pytest
 
 from oneleader.generated.raft.node import PROCESS
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.simulation.cluster import Cluster
 from oneleader.runtime.simulation.schedule import (
     DEADLY,

@@ -7,10 +7,10 @@ from random import Random
 
 import pytest
 
-from oneleader.runtime.process import Name
+from oneleader.runtime.persistence.storage import StorageError
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.simulation.loop import VirtualLoop
 from oneleader.runtime.simulation.world import Cut, Disk, Link, Network, ProcessLoop
-from oneleader.runtime.storage import StorageError
 
 ONE, OTHER = Name("node", 0), Name("node", 1)
 

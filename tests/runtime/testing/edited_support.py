@@ -7,8 +7,8 @@ from types import SimpleNamespace
 from oneleader import api
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.package import generate_package
-from oneleader.runtime.election import BaseAsyncElection, BaseAsyncInputs
-from oneleader.runtime.leadership.withdrawal import Cause
+from oneleader.runtime.hosting.election import BaseAsyncElection, BaseAsyncInputs
+from oneleader.runtime.node.leadership.withdrawal import Cause
 from oneleader.runtime.testing.cluster import BaseAsyncCluster
 
 

@@ -12,8 +12,8 @@ import pytest
 from oneleader import AsyncElection, ConfigError, Election, Node, NotParticipatingError
 from oneleader.testing import AsyncCluster, Cluster
 from tests.paths import ROOT
-from tests.runtime.application.conftest import package as package
-from tests.runtime.application.package_support import NAMES, write_package
+from tests.runtime.node.application.conftest import package as package
+from tests.runtime.node.application.package_support import NAMES, write_package
 from tests.support.waiting import TIMEOUT_SECONDS
 
 pytestmark = pytest.mark.slow

@@ -6,7 +6,7 @@ import contextlib
 import pytest
 
 from oneleader import AsyncElection
-from oneleader.runtime.term import Term
+from oneleader.runtime.node.term import Term
 from oneleader.testing import AsyncCluster
 
 

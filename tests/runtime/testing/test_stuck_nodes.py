@@ -12,7 +12,7 @@ from oneleader.generated.production import testing as production_testing
 from oneleader.modelcheck.search.outage_figures import summarize_outages
 from tests.modelcheck.liveness.timely.timely_support import run_timely
 from tests.paths import ROOT
-from tests.runtime.application.package_support import NAMES, write_package
+from tests.runtime.node.application.package_support import NAMES, write_package
 
 pytestmark = pytest.mark.slow
 

@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass, field
 from random import Random
 
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.transport import MalformedPayloadError, Transport
 from oneleader.runtime.transport.addresses import Address
 from oneleader.runtime.transport.cluster import Cluster

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.transport.handshake import (
     HANDSHAKE_BYTES,
     Handshake,

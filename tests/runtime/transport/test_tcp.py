@@ -10,7 +10,7 @@ from random import Random
 
 import pytest
 
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.transport.addresses import Address
 from oneleader.runtime.transport.limits import Limits
 from oneleader.runtime.transport.sockets import InsecureAddressError

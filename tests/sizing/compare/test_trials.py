@@ -9,9 +9,9 @@ from collections.abc import Iterator
 import pytest
 
 from oneleader.generated.raft.node import PROCESS
-from oneleader.runtime.process import Name
+from oneleader.runtime.protocol.process import Name
+from oneleader.runtime.protocol.steps import Impossible
 from oneleader.runtime.simulation.cluster import ImpossibleStepError, TwoLeadersError
-from oneleader.runtime.steps import Impossible
 from oneleader.sizing.compare.trials import CrashTask, IdleTask, Plan, aggregate_results, plan_tasks
 from oneleader.sizing.trials.trials import Election, NoStableLeaderError, disable_logging
 from oneleader.sizing.trials.trials import Idle as Stretch

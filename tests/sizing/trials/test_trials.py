@@ -11,7 +11,7 @@ import pytest
 
 from oneleader.generated.raft.node import PROCESS
 from oneleader.runtime.configuration.lease_terms import LeaseTerms
-from oneleader.runtime.process import Timer
+from oneleader.runtime.protocol.process import Timer
 from oneleader.runtime.simulation.cluster import LeaseSettings
 from oneleader.sizing.trials.distributions import Constant, Uniform
 from oneleader.sizing.trials.trials import (

@@ -13,7 +13,7 @@ import pytest
 
 from oneleader.codegen.python.package import generate_package
 from oneleader.codegen.python.template_values import RuntimeSupport
-from oneleader.runtime.rejoin import machine
+from oneleader.runtime.cluster.rejoin import machine
 from oneleader.runtime.simulation.application import OverlapError, TwoLeadersError
 from oneleader.runtime.simulation.cluster import LeaseSettings, cluster_of
 from oneleader.runtime.simulation.world import Link

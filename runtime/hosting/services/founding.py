@@ -1,0 +1,53 @@
+"""Carry out the `init` command, which founds a cluster with `bootstrap = "command"`."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+
+from oneleader.runtime.cluster.rejoin.rejoiner import FIRST_WARNING_SECONDS, RETRY_SECONDS
+from oneleader.runtime.node.api import Node
+
+WAIT_SECONDS = 30.0
+
+
+class InitRefusedError(Exception):
+    """This node cannot found a cluster."""
+
+
+class InitFailedError(Exception):
+    """A member was missing for too long, or the node has stopped."""
+
+
+async def found_cluster(node: Node, report: Callable[[str], None]) -> str:
+    """Found the cluster unless it exists, and describe the result. May raise the two errors of this module."""
+    settings, admission = node.settings, node.admission
+    me, cluster = settings.me, settings.config.cluster
+    if admission is None or settings.config.bootstrap != "command":
+        raise InitRefusedError(f"{me} needs no `init`, because its settings let a new cluster start by itself")
+    if node.replica.failure is not None:
+        raise InitRefusedError(str(node.replica.failure))
+    if settings.founders and me.number not in settings.founders:
+        raise InitRefusedError(f"{me} is not a founder: run `init` on a founder's host, and only for a new cluster")
+    if not admission.can_found:
+        raise InitRefusedError(f"{me} has no durable state: run `init` on the host of a member that has")
+    had_founded, started_at, reported = admission.has_founded, node.loop.time(), ""
+    with admission.permit_founding():
+        while admission.may_be_new and not node.replica.failure:
+            waited, reason = node.loop.time() - started_at, admission.dispute or node.assess_readiness().reason
+            if waited >= WAIT_SECONDS:
+                raise InitFailedError(f"nothing was changed: {reason}")
+            if waited >= FIRST_WARNING_SECONDS and reason != reported:
+                report(reported := reason)
+            await asyncio.sleep(RETRY_SECONDS)
+    await node.disk.flush()
+    _require_running(node)
+    if had_founded or not admission.has_founded:
+        waiting = "" if (status := node.describe_rejoining()) is None else f". {status.reason}"
+        return f"cluster {cluster} was bootstrapped earlier, so nothing was changed{waiting}"
+    return f"cluster {cluster} is bootstrapped"
+
+
+def _require_running(node: Node) -> None:
+    if node.replica.failure is not None:
+        raise InitFailedError(str(node.replica.failure))

@@ -1,4 +1,0 @@
-"""The assembly, start and shutdown of a real node, with its state file and its transport.
-
-`runtime.node.open_node` calls these modules. Connect a new part of a node to the others in `wiring`.
-"""

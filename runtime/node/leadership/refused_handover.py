@@ -1,0 +1,51 @@
+"""Elect a leader at once, as after a death, if the spec does not let a chosen successor lead.
+
+The old leader cannot try the next peer, because its hand-over has ended its leadership. It follows its request with a
+note instead. A successor whose spec has ignored the request, such as a witness, then tells its peers.
+"""
+
+from __future__ import annotations
+
+import msgspec
+
+from oneleader.runtime.protocol.process import Name
+from oneleader.runtime.replica.replica import Replica
+from oneleader.runtime.transport.tcp import TcpTransport
+
+
+class HandoverNote(msgspec.Struct, frozen=True, array_like=True, tag="handed over"):
+    """The sender's last message ended its leadership, and went only to the receiver."""
+
+
+class RefusalNote(msgspec.Struct, frozen=True, array_like=True, tag="hand-over refused"):
+    """The sender has not taken over from `leader`, so no election is under way."""
+
+    leader: int
+
+
+NOTES = msgspec.msgpack.Decoder(HandoverNote | RefusalNote)
+
+
+class HandoverRefusals:
+    """Sends and reads the notes for one replica, whose spec must not be timed."""
+
+    def __init__(self, replica: Replica, transport: TcpTransport) -> None:
+        self._replica, self._transport = replica, transport
+
+    def follow_leadership(self) -> None:
+        """Call this after each change of the replica's leadership."""
+        successor, self._replica.successor = self._replica.successor, None
+        if successor is not None:
+            self._transport.send_note(successor, msgspec.msgpack.encode(HandoverNote()))
+
+    def handle_note(self, sender: Name, text: bytes) -> None:
+        """Handle a note from `sender`, ignoring notes of other types."""
+        try:
+            note = NOTES.decode(text)
+        except (msgspec.MsgspecError, ValueError):
+            return
+        if isinstance(note, RefusalNote):
+            self._replica.died(Name(sender.kind, note.leader))
+        elif self._replica.ignored_sender == sender:
+            self._replica.died(sender, goes_first=True)  # It has to give up on the leader before a pre-vote arrives.
+            self._transport.note(msgspec.msgpack.encode(RefusalNote(sender.number)))

@@ -1,4 +1,0 @@
-"""What a node reports about itself and the leader: its status, its readiness and its warnings.
-
-`Node.status` fills in a `Status`. `runtime.http` and `runtime.metrics` serve these reports.
-"""
