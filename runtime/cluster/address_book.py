@@ -11,10 +11,11 @@ from typing import Final
 
 import msgspec
 
-from oneleader.runtime.cluster.removals import Departures, Removals
+from oneleader.runtime.cluster.removals import Removals
 from oneleader.runtime.configuration.member_names import MAX_MEMBER_NUMBER, HostName, find_member, label_name
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.persistence.storage import DurableStore, StorageError
+from oneleader.runtime.protocol.notes import AddressBook, Departures, FounderAddresses, MemberAddress
 from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.replica.replica import Replica
 from oneleader.runtime.transport.addresses import Address, AddressError, parse_address
@@ -24,42 +25,13 @@ ROW: Final = "where members are"
 """The name of the stored field. It cannot clash with a protocol field, because those contain no spaces."""
 
 
-class MemberAddress(msgspec.Struct, frozen=True, array_like=True):
-    """A member's address as of `since`, in nanoseconds since the Unix epoch. None if the member has left."""
-
-    kind: str
-    number: int
-    address: str | None
-    since: int
-    host_name: str = ""
-
-    @property
-    def name(self) -> Name:
-        return label_name(Name(self.kind, self.number), self.host_name)
-
-
-class AddressBook(msgspec.Struct, frozen=True, array_like=True, tag="places"):
-    """The addresses that a node stores and sends to its peers."""
-
-    known: tuple[MemberAddress, ...]
-
-
-class FounderAddresses(msgspec.Struct, frozen=True, array_like=True, tag="founder addresses"):
-    """The configured addresses of the founders that are in no `AddressBook`, by number.
-
-    They only fill gaps, and are not stored, because each host may have its own route to a founder.
-    """
-
-    addresses: dict[int, str]
-
-
 PLACES = msgspec.msgpack.Decoder(AddressBook)
 
 
 def restore_addresses(fields: Mapping[str, bytes], addresses: dict[Name, Address], me: Name) -> None:
     """Let the member addresses in the stored `fields` override the configured `addresses`, in place."""
     for entry in _load_entries(fields):
-        if entry.name != me:
+        if _get_name(entry) != me:
             _apply_address(addresses, entry)
 
 
@@ -69,9 +41,9 @@ def _load_entries(fields: Mapping[str, bytes]) -> tuple[MemberAddress, ...]:
 
 def _apply_address(addresses: dict[Name, Address], entry: MemberAddress) -> None:
     if entry.address is None:
-        addresses.pop(entry.name, None)
+        addresses.pop(_get_name(entry), None)
     else:
-        addresses[entry.name] = parse_address(entry.address)
+        addresses[_get_name(entry)] = parse_address(entry.address)
 
 
 class AddressKeeper:
@@ -86,7 +58,7 @@ class AddressKeeper:
         removals: Removals,
         everyone: dict[str, frozenset[int]],
     ) -> None:
-        self.known = {entry.name: entry for entry in _load_entries(store.load())}
+        self.known = {_get_name(entry): entry for entry in _load_entries(store.load())}
         self.everyone = everyone
         self._settings, self._replica, self._transport = settings, replica, transport
         self._store, self._removals = store, removals
@@ -94,7 +66,7 @@ class AddressKeeper:
     def find_names(self, numbers: Iterable[int]) -> tuple[Name, ...]:
         """Return the nodes with these numbers in order, with their host names if those are known."""
         settings, kind = self._settings, self._settings.me.kind
-        named = (*settings.addresses, *(entry.name for entry in self.known.values()), *settings.founder_names)
+        named = (*settings.addresses, *(_get_name(entry) for entry in self.known.values()), *settings.founder_names)
         names = {name.number: name for name in named if name.kind == kind}
         return tuple(names.get(number, Name(kind, number)) for number in sorted(numbers))
 
@@ -139,9 +111,9 @@ class AddressKeeper:
         """Merge the entries that are newer than the known ones, persist them, and pass them on."""
         updates: dict[Name, MemberAddress] = {}
         for entry in entries:
-            previous = self.known.get(entry.name)
+            previous = self.known.get(_get_name(entry))
             if (previous is None or previous.since < entry.since) and self._is_valid(entry):
-                updates[entry.name] = self.known[entry.name] = entry
+                updates[_get_name(entry)] = self.known[_get_name(entry)] = entry
         if not updates:
             return
         try:
@@ -175,6 +147,10 @@ class AddressKeeper:
             _apply_address({}, entry)
         except AddressError:
             return False
-        if entry.host_name and find_member(entry.host_name, self._settings.founder_names) != entry.name:
+        if entry.host_name and find_member(entry.host_name, self._settings.founder_names) != _get_name(entry):
             return False
         return entry.kind == self._settings.me.kind and 0 <= entry.number < MAX_MEMBER_NUMBER
+
+
+def _get_name(entry: MemberAddress) -> Name:
+    return label_name(Name(entry.kind, entry.number), entry.host_name)

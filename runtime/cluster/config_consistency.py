@@ -12,24 +12,11 @@ from random import Random
 import msgspec
 
 from oneleader.runtime.configuration.durations import format_duration_range
+from oneleader.runtime.protocol.notes import ConfigNote
 from oneleader.runtime.protocol.process import Name, Timer
 
 MAX_RUNS_PER_PEER = 10
 """The number of runs to remember for each peer."""
-
-
-class ConfigNote(msgspec.Struct, frozen=True, array_like=True, tag="runs"):
-    """The note that a node sends about itself on each new connection."""
-
-    run: int
-    """A random ID that is chosen when the process starts."""
-    timers: tuple[tuple[str, float, float], ...] = ()
-    """The name of each timer, with its shortest and longest duration in seconds."""
-    longest_lease: float | None = None
-    """The setting `longest-lease` in seconds, if the node may grant locks. Releases before 0.10.0 ignore it."""
-
-
-RUNS = msgspec.msgpack.Decoder(ConfigNote)
 
 
 class ConsistencyChecker:
@@ -54,12 +41,8 @@ class ConsistencyChecker:
         self._runs: dict[Name, list[int]] = {}
         """The distinct run IDs of each peer, with the most recently seen last."""
 
-    def handle_note(self, peer: Name, text: bytes) -> None:
-        """Handle a note from `peer`, ignoring notes of other types."""
-        try:
-            runs = RUNS.decode(text)
-        except (msgspec.MsgspecError, ValueError):
-            return
+    def handle_note(self, peer: Name, runs: ConfigNote) -> None:
+        """Warn if `peer` has other settings, or runs twice."""
         if peer.kind == self._me.kind:
             self._compare_timers(peer, runs)
             self._compare_longest_lease(peer, runs.longest_lease)

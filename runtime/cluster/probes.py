@@ -3,26 +3,16 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import time
 from collections.abc import Callable, Iterable
 
 import msgspec
 
+from oneleader.runtime.protocol.notes import Probe
 from oneleader.runtime.protocol.process import Name
 
 TIMEOUT_SECONDS = 2.0
 INTERVAL_SECONDS = 0.05
-
-
-class Probe(msgspec.Struct, frozen=True, array_like=True, tag="probe"):
-    """A note that shows that its sender runs, and may ask its receivers to do the same."""
-
-    sender: int
-    wants_reply: bool
-
-
-_DECODER = msgspec.msgpack.Decoder(Probe)
 
 
 class Prober:
@@ -36,13 +26,11 @@ class Prober:
         """Return the note that tells a new peer that this node answers probes."""
         return msgspec.msgpack.encode(Probe(self._number, wants_reply=False))
 
-    def handle_note(self, text: bytes) -> None:
-        """Handle a note from a peer, ignoring notes of other types."""
-        with contextlib.suppress(msgspec.MsgspecError, ValueError):
-            probe = _DECODER.decode(text)
-            self._heard_at[probe.sender] = time.monotonic()
-            if probe.wants_reply:
-                self._tell(self.greeting())
+    def handle_note(self, probe: Probe) -> None:
+        """Record that a peer runs, and answer it if it asks."""
+        self._heard_at[probe.sender] = time.monotonic()
+        if probe.wants_reply:
+            self._tell(self.greeting())
 
     async def find_silent(self, peers: Iterable[Name]) -> set[Name]:
         """Return those of the peers that are known to answer probes, but do not answer now."""

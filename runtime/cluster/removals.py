@@ -25,6 +25,7 @@ from oneleader.runtime.cluster.rejoin.peer_registry import PeerRegistry, StateRe
 from oneleader.runtime.cluster.rejoin.rollback_detection import Ages
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.persistence.storage import DELETED, StorageError
+from oneleader.runtime.protocol.notes import Departures
 from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.replica.replica import Replica
 from oneleader.runtime.transport.handshake import Refusal, is_from_namesake
@@ -37,32 +38,6 @@ EXCLUSION_ROW: Final = "excluded because"
 CALL_INTERVAL_SECONDS = 1.0
 """The time between two calls to a removed founder."""
 FOUNDER_WAIT_SECONDS = 2 * CALL_INTERVAL_SECONDS
-
-
-class Departures(msgspec.Struct, frozen=True, array_like=True, tag="departures"):
-    """What the nodes store and gossip about those that leave, by number. Only `removed` can shrink."""
-
-    requested: frozenset[int] = frozenset()
-    """The nodes whose removal was requested while they were members."""
-    removed: frozenset[int] = frozenset()
-    """Those of them whose removal a quorum has acknowledged, and that have not returned."""
-    replacements: frozenset[tuple[int, int]] = frozenset()
-    """The old and the new node of each replacement that was begun."""
-    founder_addresses: frozenset[tuple[int, str]] = frozenset()
-    """The last addresses of the founders that have left."""
-    generations: frozenset[tuple[int, int]] = frozenset()
-    """The generations above 0 that each node has had."""
-
-    def find_generation(self, number: int) -> int:
-        return max((generation for node, generation in self.generations if node == number), default=0)
-
-    def merge(self, news: Departures) -> Departures:
-        """Return what follows from both. The latest generation of a node decides whether it is removed."""
-        pairs = zip(msgspec.structs.astuple(self), msgspec.structs.astuple(news), strict=True)
-        merged = Departures(*(old | new for old, new in pairs))
-        departed = merged.removed | {number for number, _ in merged.generations}
-        removed = frozenset(number for number in departed if merged.find_generation(number) % 2 == 0)
-        return msgspec.structs.replace(merged, removed=removed)
 
 
 class Exclusion(msgspec.Struct, frozen=True, array_like=True):
@@ -138,14 +113,6 @@ class Removals:
     def greeting(self) -> bytes:
         """Return the note to send first on a new connection."""
         return msgspec.msgpack.encode(self.departures)
-
-    def handle_note(self, text: bytes) -> None:
-        """Handle a note from a peer, ignoring notes of other types."""
-        try:
-            news = DEPARTURES.decode(text)
-        except (msgspec.MsgspecError, ValueError):
-            return
-        self.record(news)
 
     def record(self, news: Departures) -> None:
         """Merge `news` into the departures, store them, and pass them on."""

@@ -9,12 +9,12 @@ from random import Random
 from typing import Any, Literal
 
 from oneleader.runtime.cluster.rejoin.peer_registry import Promises, is_promise
-from oneleader.runtime.cluster.removals import Departures
 from oneleader.runtime.cluster.state_migration import make_migration
 from oneleader.runtime.configuration.given import GivenValues, bind_given
 from oneleader.runtime.configuration.lease_terms import DEFAULT_CLEANUP_SECONDS, DEFAULT_CLOCK_DRIFT, LeaseTerms
 from oneleader.runtime.configuration.old_constants import bind_old_constants
 from oneleader.runtime.configuration.settings import FOUNDERS
+from oneleader.runtime.protocol.notes import Departures, LeaseNote, decode_note
 from oneleader.runtime.protocol.process import ConfiguredEveryone, Everyone, Name, Process, Timer
 from oneleader.runtime.protocol.steps import Impossible
 from oneleader.runtime.replica.lease.layer import LeaseWorld
@@ -170,15 +170,17 @@ class Cluster:
         if self.lease is not None and process.confirmation is not None:
             seconds = process.timers[process.confirmation.within].shortest
             terms = LeaseTerms(seconds, self.lease.cleanup, self.lease.drift)
-            lease = LeaseWorld(terms, member.disk, send_note, (lambda: 0) if guard is None else guard.get_birth)
+            lease = LeaseWorld(terms, member.disk, send_note, (lambda: 0) if guard is None else guard.parts.get_birth)
         world = World(
             member.loop,
             Random(f"{self.seed} {name} {member.starts}"),
-            Promises(member.disk, is_stored=False) if guard is None else guard.registry.promises,
+            Promises(member.disk, is_stored=False) if guard is None else guard.parts.registry.promises,
             send,
             changed,
             failed,
-            record=None if seen is None else lambda took: seen(name, took if guard is None else guard.annotate(took)),
+            record=None
+            if seen is None
+            else lambda took: seen(name, took if guard is None else guard.parts.annotate(took)),
             lease=lease,
             actions=tuple(action for action in self.actions if action in process.actions),
         )
@@ -252,9 +254,9 @@ class Cluster:
 
     def bring_back(self, name: Name, leader: Name) -> None:
         """Let `leader` record that it has removed a process, and start that process with an empty disk."""
-        if (guard := self.members[leader].guard) is not None and guard.removals is not None:
+        if (guard := self.members[leader].guard) is not None and guard.parts.removals is not None:
             news = Departures(removed=frozenset({name.number}))
-            self.members[leader].loop.happens(partial(guard.removals.record, news))
+            self.members[leader].loop.happens(partial(guard.parts.removals.record, news))
         member = self.members[name]
         member.has_returned, member.disk.fields, member.disk.before = True, {}, {}
         self.start(name)
@@ -362,7 +364,9 @@ def _deliver(replica: Replica, sender: Name, packet: bytes) -> None:
     if packet.startswith(NOTE):
         end = NOTE_HEADER_BYTES + packet[1]
         if replica.lease is not None:
-            replica.lease.handle_note(sender.number, packet[NOTE_HEADER_BYTES:end])
+            note = decode_note(packet[NOTE_HEADER_BYTES:end])
+            assert isinstance(note, LeaseNote)
+            replica.lease.handle_note(sender.number, note)
         packet = packet[end:]
     if packet:
         replica.received(sender, packet)

@@ -2,7 +2,7 @@
 
 A handshake takes no time, and succeeds if both processes are running, the caller has the current address, and the link
 works in both directions. Everything else crosses the simulated network, and counts only on the connection on which it
-was sent. Backups and the gossip of addresses are not simulated.
+was sent. The gossip of addresses is not simulated.
 """
 
 from __future__ import annotations
@@ -16,19 +16,17 @@ from typing import Any, Protocol
 import msgspec
 
 from oneleader.runtime.cluster import admission
-from oneleader.runtime.cluster.admission import Admission
+from oneleader.runtime.cluster.parts import ClusterParts
 from oneleader.runtime.cluster.rejoin import peer_registry
-from oneleader.runtime.cluster.rejoin.eligibility import can_rejoin, find_recovery
-from oneleader.runtime.cluster.rejoin.peer_registry import PeerRegistry, StateReplacedError, States, is_promise
+from oneleader.runtime.cluster.rejoin.peer_registry import is_promise
 from oneleader.runtime.cluster.rejoin.rejoiner import Surroundings
-from oneleader.runtime.cluster.rejoin.rollback_detection import Ages
-from oneleader.runtime.cluster.removals import Removals
 from oneleader.runtime.configuration.schema import Config
 from oneleader.runtime.configuration.settings import FOUNDERS, Settings
 from oneleader.runtime.node.observability.state_display import display_state
+from oneleader.runtime.protocol.notes import ClusterNote, States, decode_note
 from oneleader.runtime.protocol.process import Everyone, Name, Process
 from oneleader.runtime.replica.durable_variables import DurableVariables
-from oneleader.runtime.replica.replica import Replica, TakenStep
+from oneleader.runtime.replica.replica import Replica
 from oneleader.runtime.simulation.loop import VirtualLoop
 from oneleader.runtime.simulation.world import Disk, Network, ProcessLoop
 from oneleader.runtime.transport import Received
@@ -86,34 +84,10 @@ class Guard:
         addresses = {Name(me.kind, number): nowhere for number in range(size)}
         founders = cluster.everyone.get(FOUNDERS, frozenset())
         self._settings = Settings(config, me, addresses, nowhere, {me.kind: size}, {}, (), founders=founders)
-        self.removals: Removals | None = None
         if peer_registry.ROW not in member.disk.fields:
             member.disk.fields = {peer_registry.ROW: msgspec.msgpack.encode(States(self._read_time()))}
             member.disk.fields |= admission.create_initial_fields()
-        rejoin = self._rejoin if can_rejoin(self._settings, member.process) else None
-        recovery = find_recovery(self._settings, member.process)
-        self._ages: Ages = Ages(
-            member.disk,
-            me,
-            config.state,
-            self._run,
-            lambda: self.registry.birth,
-            lambda _: None,
-            self._stop,
-            rejoin,
-            recovery=recovery,
-        )
-        self.registry = PeerRegistry(
-            self._ages,
-            me,
-            self._settings.peers,
-            member.process,
-            config.state,
-            self._tell,
-            self._exclude,
-            rejoin,
-            recovery,
-        )
+        self.parts = ClusterParts(self._settings, member.process, member.disk, self._run, self._tell)
         self._outgoing: dict[Name, Guard] = {}
         self._incoming: dict[Name, tuple[int, int]] = {}
         """The run of each connected peer, and the number of its last note. TCP would deliver nothing older."""
@@ -123,21 +97,20 @@ class Guard:
 
     def attach(self, replica: Replica, deliver: Received) -> Received:
         """Guard `replica`, whose packets `deliver` handles. Return the function that receives from the network."""
-        self._replica, self._take = replica, self.registry.first(deliver)
+        self._replica, self._take = replica, self.parts.screen(deliver)
         terms = None if replica.lease is None else replica.lease.terms
         settings = msgspec.structs.replace(self._settings, lease_terms=terms)
         self._random = random = Random(f"guard {self._cluster.seed} {self._member.name} {self._run}")
         surroundings = Surroundings(self, self._member.loop, random, self._read_time)
-        self.admission = Admission(settings, replica, self.registry, self._ages, surroundings, lambda: None)
-        if settings.founders:
-            self.removals = Removals(settings, replica, self.registry, self._ages, self._tell, lambda _: None)
+        self.parts.attach(replica)
+        self.parts.meet_peers(settings, surroundings, lambda _: None, lambda: None)
         return self._receive
 
     def start(self) -> None:
         """Start the process, in the order of `open_node`."""
-        if self.removals is not None:
-            self.removals.begin()
-        self._ages.begin()
+        if self.parts.removals is not None:
+            self.parts.removals.begin()
+        self.parts.ages.begin()
         if self._run == 1:  # A fault at time 0 can still delay the first start.
             self._member.loop.call_at(self._member.loop.time() + FIRST_DIAL_SECONDS, self._dial_peers)
         else:
@@ -145,30 +118,11 @@ class Guard:
 
     def close(self) -> None:
         self._is_closed = True
-        self.admission.close()
-
-    def get_birth(self) -> int:
-        return self.registry.birth or 0
-
-    def annotate(self, took: TakenStep) -> TakenStep:
-        return self.admission.annotate(took)
+        self.parts.close()
 
     def _read_time(self) -> int:
         """Return a time of day that differs between two runs, even if they start at the same instant."""
         return round(self._cluster.loop.time() * 1e9) + self._run
-
-    def _rejoin(self, witness: Name, known_birth: int | None = None) -> None:
-        if self.admission.rejoiner is not None:
-            self.admission.rejoiner.begin(witness, known_birth)
-
-    def _exclude(self, reason: Exception) -> None:
-        if self.removals is not None and isinstance(reason, StateReplacedError):
-            self.removals.exclude(reason)
-        else:
-            self._stop(reason)
-
-    def _stop(self, reason: Exception) -> None:
-        self.admission.stop(reason)
 
     # The transport
 
@@ -212,10 +166,9 @@ class Guard:
             self._take(sender, body)
 
     def _handle_note(self, sender: Name, text: bytes) -> None:
-        self.registry.handle_note(sender, text)
-        self.admission.handle_note(sender, text)
-        if self.removals is not None:
-            self.removals.handle_note(text)
+        note = decode_note(text)
+        assert isinstance(note, ClusterNote), "the notes of the lease travel with their messages"
+        self.parts.handle_note(sender, note)
 
     # Handshakes
 
@@ -231,30 +184,29 @@ class Guard:
                     self._shake_hands(name, peer)
         if not self._has_begun:
             self._has_begun = True
-            self._replica.start()
-            if self.admission.rejoiner is not None:
-                self.admission.rejoiner.start()
-            self.registry.begin()
+            self.parts.start()
         self._restore_data()
 
     def _restore_data(self) -> None:
         """Act as an application that eventually restores exactly what the lost disk held."""
-        if (names := self.admission.list_unrestored()) and self._random.random() < RESTORE_PROBABILITY:
+        admitting = self.parts.admission
+        assert admitting is not None
+        if (names := admitting.list_unrestored()) and self._random.random() < RESTORE_PROBABILITY:
             process = self._member.process
             state = DurableVariables(process).restore_state(self._replica.everyone, self._member.lost_fields)
             values = display_state(process, state)
             with suppress(ValueError):  # With a wrong member list, the values may name a node that is not listed.
-                self.admission.confirm_restored({name: values[name] for name in names})
+                admitting.confirm_restored({name: values[name] for name in names})
 
     def _should_dial(self, name: Name) -> bool:
         """Return whether a real node would call `name`. One that has returned lists only the founders."""
-        if self.removals is None:
+        if self.parts.removals is None:
             return True
         is_listed = not self._member.has_returned and name not in self._find_removed()
-        return not self.removals.is_removed and (is_listed or name.number in self._settings.founders)
+        return not self.parts.removals.is_removed and (is_listed or name.number in self._settings.founders)
 
     def _find_removed(self) -> dict[Name, int]:
-        refused = {} if self.removals is None else self.removals.list_refused()
+        refused = {} if self.parts.removals is None else self.parts.removals.list_refused()
         return {Name(self._member.name.kind, number): generation for number, generation in refused.items()}
 
     def _reach(self, name: Name) -> Guard | None:
@@ -266,7 +218,7 @@ class Guard:
         return member.guard if self._cluster.network.cut.isdisjoint({(me, name), (name, me)}) else None
 
     def _begin_handshake(self, dialled: Name | None) -> Handshake:
-        settings, registry = self._settings, self.registry
+        settings, registry = self._settings, self.parts.registry
         terms = Terms(
             settings.cluster,
             "simulated",
@@ -295,7 +247,9 @@ class Guard:
                 peer._member.loop.happens(lambda: peer._handle_refusal(None, refusal))
             return
         self._outgoing[name], peer._incoming[me] = peer, (self._run, self._sent)
-        greetings = [part.greeting() for part in (self.registry, self.removals) if part is not None]
+        greetings = list(self.parts.list_greetings())
+        if self.parts.removals is not None:
+            greetings.append(self.parts.removals.greeting())
 
         def accept() -> None:
             peer._handle_connection(me, last.met)
@@ -306,13 +260,11 @@ class Guard:
         self._handle_connection(name, turn.met)
 
     def _handle_refusal(self, dialled: Name | None, refusal: Refusal) -> None:
-        if self.removals is not None:
-            self.removals.handle_refusal(refusal)
-        self.admission.handle_refusal(dialled, refusal)
+        self.parts.handle_refusal(dialled, refusal)
         if (peer := dialled or refusal.claimed) is not None and refusal.by_peer and refusal.reason is Reason.STATE:
-            self.registry.handle_refusal(peer, refusal.met)
+            self.parts.registry.handle_refusal(peer, refusal.met)
 
     def _handle_connection(self, peer: Name, met: int | None) -> None:
-        if met not in (None, self.registry.birth):
-            self.registry.handle_refusal(peer, met)
-        self.admission.handle_connection(peer)
+        if met not in (None, self.parts.registry.birth):
+            self.parts.registry.handle_refusal(peer, met)
+        self.parts.handle_connection(peer)

@@ -16,12 +16,12 @@ Received = Callable[[Name, bytes], None]
 """A callback that receives a sender and its payload. It may raise only `MalformedPayloadError`."""
 
 Noted = Callable[[Name, bytes], None]
-"""A callback that receives a sender and its note. It must not raise."""
+"""A callback that receives a sender and its note. It may raise only `MalformedPayloadError`."""
 
 NOTE = b"\xc1"
 """The prefix that marks a note. No payload starts with it, because MessagePack never uses this byte.
 
-Notes are messages outside the protocol. They may be lost, and are not sent to nodes that do not support them.
+Notes are the messages that are not in the spec. `runtime.protocol.notes` lists them.
 """
 
 Broken = Callable[[Name], None]
@@ -33,7 +33,7 @@ has been established.
 
 
 class MalformedPayloadError(Exception):
-    """A payload is not a protocol message. It is dropped and counted, and its connection is closed."""
+    """A payload cannot be decoded. It is dropped and counted. Unless it is a note, its connection is closed."""
 
 
 class Transport(Protocol):

@@ -21,6 +21,8 @@ class DropReason(StrEnum):
     """An incoming frame declared a length above the limit."""
     MALFORMED = "malformed"
     """An incoming payload is not a valid message."""
+    UNKNOWN_NOTE = "unknown_note"
+    """An incoming note is damaged, or of a type that only a later release has."""
     UNFINISHED = "unfinished"
     """An incoming frame was not completed in time."""
 

@@ -5,9 +5,9 @@ from pathlib import Path
 import msgspec
 
 from oneleader.runtime.cluster import admission
-from oneleader.runtime.cluster.rejoin.bootstrap import Founding
 from oneleader.runtime.configuration.reading import load_settings
 from oneleader.runtime.node.lifecycle.state_file import open_state
+from oneleader.runtime.protocol.notes import Founding
 
 
 def found(settings, process):

@@ -18,30 +18,8 @@ from collections.abc import Collection, Mapping
 import msgspec
 from msgspec.structs import replace
 
+from oneleader.runtime.protocol.notes import Founding, Report
 from oneleader.runtime.protocol.process import Name
-
-
-class Founding(msgspec.Struct, frozen=True, array_like=True):
-    """The births of the states that were all empty at one instant, and a number that all fencing tokens exceed."""
-
-    births: tuple[tuple[Name, int], ...]
-    floor: int = 0
-
-
-class Query(msgspec.Struct, frozen=True, array_like=True, tag="bootstrap query"):
-    """A request for a `Report`."""
-
-    nonce: int
-
-
-class Report(msgspec.Struct, frozen=True, array_like=True, tag="bootstrap report"):
-    """The reply to a `Query`. A state is empty until its node founds the cluster or stores a promise."""
-
-    echo: int
-    birth: int
-    is_empty: bool
-    founding: Founding | None = None
-    needs_command: bool = False
 
 
 class Census(msgspec.Struct, frozen=True):

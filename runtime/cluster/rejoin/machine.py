@@ -18,34 +18,11 @@ from collections.abc import Callable, Mapping
 import msgspec
 from msgspec.structs import replace
 
+from oneleader.runtime.protocol.notes import Answer, Question
 from oneleader.runtime.protocol.register.entries import EncodedEntry
 
 CompletesQuorum = Callable[[frozenset[int]], bool]
 """Tests whether some peers and the rejoining node together are a quorum."""
-
-
-class Question(msgspec.Struct, frozen=True, array_like=True, tag="rejoin question"):
-    """A rejoining node's request for a term. `echo` is the last nonce that it has seen from the receiver."""
-
-    birth: int
-    nonce: int
-    echo: int
-    round: int
-
-
-class Answer(msgspec.Struct, frozen=True, array_like=True, tag="rejoin answer"):
-    """The reply to a `Question`. Without a term, it only supplies the nonce that the asker has to echo."""
-
-    birth: int
-    nonce: int
-    echo: int
-    asker_birth: int
-    round: int
-    term: int | None = None
-    promise: float = 0.0
-    """The seconds for which the sender, as a leader, asks the lease layer of its peers to promise."""
-    entry: EncodedEntry | None = None
-    """The sender's entry, if its spec has a register."""
 
 
 class Peer(msgspec.Struct, frozen=True):

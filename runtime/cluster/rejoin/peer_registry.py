@@ -24,6 +24,7 @@ import msgspec
 from oneleader.runtime.base.time_format import format_timestamp
 from oneleader.runtime.persistence.recovery_advice import Recovery, advise_on_lost_state, format_steps
 from oneleader.runtime.persistence.storage import DurableStore, StorageError
+from oneleader.runtime.protocol.notes import States
 from oneleader.runtime.protocol.process import Name, Process
 from oneleader.runtime.transport import MalformedPayloadError, Received
 
@@ -38,17 +39,6 @@ PEER_WAIT_SECONDS = 1.0
 POLL_INTERVAL_SECONDS = 0.002
 MAX_BUFFERED_MESSAGES = 1000
 """The maximum number of messages to buffer for a node that has not started yet."""
-
-
-class States(msgspec.Struct, frozen=True, array_like=True, tag="states"):
-    """The births that a node stores and sends to its peers."""
-
-    birth: int | None
-    """The birth of its own state, in nanoseconds since the Unix epoch. None if losing the state is harmless."""
-    met: tuple[tuple[str, int, int], ...] = ()
-    """The process type, number and birth of each known node."""
-    confirmed: tuple[tuple[str, int], ...] = ()
-    """The nodes whose births were established by rejoining, so that hearsay does not change them. Only stored."""
 
 
 STATES = msgspec.msgpack.Decoder(States)
@@ -223,12 +213,8 @@ class PeerRegistry:
             states = States(self.birth, (*states.met, (*self._me, self.birth)))
         return msgspec.msgpack.encode(states)
 
-    def handle_note(self, peer: Name, text: bytes) -> None:
-        """Handle a note from `peer`, ignoring notes of other types."""
-        try:
-            states = STATES.decode(text)
-        except (msgspec.MsgspecError, ValueError):
-            return
+    def handle_note(self, peer: Name, states: States) -> None:
+        """Learn the births that `peer` knows."""
         self._announced_births[peer] = states.birth
         reported = {Name(kind, number): birth for kind, number, birth in states.met}
         if reported.get(self._me, self.birth) != self.birth:

@@ -15,12 +15,13 @@ from oneleader.runtime.base.clock import Call, Clock
 from oneleader.runtime.base.time_format import format_duration
 from oneleader.runtime.cluster.rejoin import machine
 from oneleader.runtime.cluster.rejoin.abstention import Abstainer
-from oneleader.runtime.cluster.rejoin.machine import Answer, Peer, Progress, Question
+from oneleader.runtime.cluster.rejoin.machine import Peer, Progress
 from oneleader.runtime.cluster.rejoin.peer_registry import PEER_WAIT_SECONDS, PeerRegistry
 from oneleader.runtime.cluster.rejoin.restoration import Restoration
 from oneleader.runtime.cluster.rejoin.rollback_detection import Ages
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.persistence.storage import StorageError
+from oneleader.runtime.protocol.notes import Answer, Question
 from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.protocol.register.entries import contradicts
 from oneleader.runtime.replica.replica import Replica
@@ -34,7 +35,6 @@ FIRST_WARNING_SECONDS = 2.0
 WARNING_INTERVAL_SECONDS = 60.0
 NOTICE_SECONDS = 2.0
 """How long a register waits before it restores itself, so that a script which polls every second sees `unrestored`."""
-NOTES = msgspec.msgpack.Decoder(Question | Answer)
 
 
 class NoteTransport(Protocol):
@@ -190,12 +190,8 @@ class Rejoiner:
             if contradicts(typed, own, self._abstainer.get_term(), is_complete=is_current):
                 raise ValueError(f"{codec.describe_contradiction(typed, own)}. The node has rejoined with their entry")
 
-    def handle_note(self, sender: Name, text: bytes) -> None:
-        """Handle a note from `sender`, ignoring notes of other types."""
-        try:
-            note = NOTES.decode(text)
-        except (msgspec.MsgspecError, ValueError):
-            return
+    def handle_note(self, sender: Name, note: Question | Answer) -> None:
+        """Answer a rejoining peer, or count its answer to this node."""
         if sender not in self._peers.values() or self._replica.failure is not None or self._replica.away:
             return
         try:

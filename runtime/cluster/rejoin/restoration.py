@@ -12,8 +12,9 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from oneleader.runtime.cluster.rejoin.machine import Answer, Progress
+from oneleader.runtime.cluster.rejoin.machine import Progress
 from oneleader.runtime.cluster.rejoin.restored_values import parse_values
+from oneleader.runtime.protocol.notes import Answer
 from oneleader.runtime.protocol.process import Name, Process
 from oneleader.runtime.protocol.register.entries import EncodedEntry, EntryCodec, contradicts
 from oneleader.runtime.protocol.register.layout import find_restorable_layout, restores_itself

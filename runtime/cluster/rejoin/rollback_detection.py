@@ -24,43 +24,13 @@ import msgspec
 from oneleader.runtime.cluster.rejoin.peer_registry import CONFIRMATION_ROW, StateReplacedError, is_promise
 from oneleader.runtime.persistence.recovery_advice import Recovery, advise_on_lost_state, format_steps
 from oneleader.runtime.persistence.storage import DurableStore, StorageError
+from oneleader.runtime.protocol.notes import Age, History, RollbackNote
 from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.replica.lease import layer
 
 ROW: Final = "ages of states"
 """The name of the stored field. It cannot clash with a protocol field, because those contain no spaces."""
 MAX_HISTORY_RUNS: Final = 32
-
-History = tuple[tuple[int, int], ...]
-"""The latest runs that wrote to a state, oldest first, each with the age at which it opened the state."""
-
-
-class Age(msgspec.Struct, frozen=True, array_like=True, tag="age"):
-    """A note that gives the age of a node's state, both when the current run opened it and now."""
-
-    birth: int
-    run: int
-    opened: int
-    now: int
-    history: History = ()
-
-    def find_last_writer(self) -> int | None:
-        """Return the run that brought the state to the age `now`, if that is known."""
-        return self.run if self.now > self.opened else _find_writer(self.history, self.now)
-
-
-class RollbackNote(msgspec.Struct, frozen=True, array_like=True, tag="older"):
-    """A note that reports a rollback: the state of node `of` had previously reached `age` in the run `writer`."""
-
-    of: Name
-    birth: int
-    age: int
-    writer: int | None = None
-
-    def applies_to(self, opened: int, history: History) -> bool:
-        """Return whether a state that was opened at the age `opened` lacks the reported write."""
-        has_diverged = self.writer is not None and _find_writer(history, self.age) not in (None, self.writer)
-        return opened < self.age or has_diverged
 
 
 class StoredAges(msgspec.Struct, frozen=True, array_like=True):
@@ -72,7 +42,6 @@ class StoredAges(msgspec.Struct, frozen=True, array_like=True):
     history: History = ()
 
 
-NOTES = msgspec.msgpack.Decoder(Age | RollbackNote)
 KEPT = msgspec.msgpack.Decoder(StoredAges)
 
 
@@ -164,12 +133,8 @@ class Ages:
         """Return whether `peer` is running with an older copy of its state."""
         return peer in self._rolled_back
 
-    def handle_note(self, peer: Name, text: bytes) -> None:
-        """Handle a note from `peer`, ignoring notes of other types."""
-        try:
-            note = NOTES.decode(text)
-        except (msgspec.MsgspecError, ValueError):
-            return
+    def handle_note(self, peer: Name, note: Age | RollbackNote) -> None:
+        """Compare the age of a state with what was known of it."""
         match note:
             case Age():
                 self._check_peer_age(peer, note)
@@ -206,10 +171,6 @@ class Ages:
             self._rejoin(found_by)
         else:
             self._stop(_describe_outdated(found_by, self._me, self._path, self._recovery))
-
-
-def _find_writer(history: History, age: int) -> int | None:
-    return next((run for run, opened in reversed(history) if opened < age), None)
 
 
 def measure_age(fields: Mapping[str, bytes]) -> int:

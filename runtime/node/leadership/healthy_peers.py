@@ -17,6 +17,7 @@ from oneleader.runtime.coordination.transport import CoordinationTransport
 from oneleader.runtime.node.leadership.open_terms import OpenTerms
 from oneleader.runtime.node.leadership.progress import ProgressWatchdog
 from oneleader.runtime.node.leadership.withdrawal import Cause, Withdrawal
+from oneleader.runtime.protocol.notes import HealthQuery, HealthReport
 from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.replica.replica import Replica
 from oneleader.runtime.transport.tcp import TcpTransport
@@ -26,17 +27,6 @@ PATIENCE_SECONDS: Final = 5.0
 """How long a node stays out of leadership after the last sign of a healthy peer. It covers a peer's slow disk."""
 DISTRUST_SECONDS: Final = 60.0
 """How long a node disregards a peer that called itself healthy while no node led. Its spec may keep it from leading."""
-
-
-class HealthQuery(msgspec.Struct, frozen=True, array_like=True, tag="health query"):
-    """A question to all peers from a node with an overdue block."""
-
-
-class HealthReport(msgspec.Struct, frozen=True, array_like=True, tag="health report"):
-    """The answer of a peer that could lead, as far as its runtime knows. Other peers do not answer."""
-
-
-NOTES = msgspec.msgpack.Decoder(HealthQuery | HealthReport)
 
 
 class HealthPoll:
@@ -102,12 +92,8 @@ class HealthPoll:
         else:
             self._withdrawal.end(Cause.OVERDUE)
 
-    def handle_note(self, sender: Name, text: bytes) -> None:
-        """Handle a note from `sender`, ignoring notes of other types."""
-        try:
-            note = NOTES.decode(text)
-        except (msgspec.MsgspecError, ValueError):
-            return
+    def handle_note(self, sender: Name, note: HealthQuery | HealthReport) -> None:
+        """Count the report of `sender`, or answer its query if this node could lead."""
         if isinstance(note, HealthReport):
             self._record_report(sender)
         elif isinstance(self._transport, TcpTransport) and sender.kind == self._settings.me.kind and self._is_healthy():

@@ -11,6 +11,7 @@ import msgspec
 
 from oneleader.runtime.configuration.schema import DEFAULT_HANDOVER_SECONDS
 from oneleader.runtime.node.leadership.handover import Handover
+from oneleader.runtime.protocol.notes import MoveRequest
 from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.replica.replica import Replica
 from oneleader.runtime.replica.step_down import can_choose_successor
@@ -31,16 +32,6 @@ class Leader(Protocol):
 
     @property
     def token(self) -> int: ...
-
-
-class MoveRequest(msgspec.Struct, frozen=True, array_like=True, tag="move leader"):
-    """A request to the leader with `token` to hand over to the node with `number`."""
-
-    number: int
-    token: int
-
-
-REQUESTS = msgspec.msgpack.Decoder(MoveRequest)
 
 
 class MoveRefusedError(Exception):
@@ -90,7 +81,7 @@ class LeaderMover:
                 raise MoveFailedError(_describe_failure(name, leader))
             # Only one leader is asked, or a target that declines would cause one election after another.
             if (asked := asked or leader) is not None:
-                self._transport.note(request := msgspec.msgpack.encode(MoveRequest(target.number, asked.token)))
+                self._transport.note(msgspec.msgpack.encode(request := MoveRequest(target.number, asked.token)))
                 self.handle_note(request)
             await asyncio.sleep(POLL_SECONDS)
         return leader
@@ -108,12 +99,8 @@ class LeaderMover:
             raise MoveRefusedError(f"{me} cannot reach {name}: start it, check its address, or name another member")
         return members[name]
 
-    def handle_note(self, text: bytes) -> None:
-        """Handle a note from a peer, ignoring notes of other types."""
-        try:
-            request = REQUESTS.decode(text)
-        except (msgspec.MsgspecError, ValueError):
-            return
+    def handle_note(self, request: MoveRequest) -> None:
+        """Begin a hand-over if the request is meant for this leader."""
         if self._is_repetition(request):
             return
         is_busy = self._transfer is not None and not self._transfer.done()

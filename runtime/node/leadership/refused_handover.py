@@ -8,22 +8,10 @@ from __future__ import annotations
 
 import msgspec
 
+from oneleader.runtime.protocol.notes import HandoverNote, RefusalNote
 from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.replica.replica import Replica
 from oneleader.runtime.transport.tcp import TcpTransport
-
-
-class HandoverNote(msgspec.Struct, frozen=True, array_like=True, tag="handed over"):
-    """The sender's last message ended its leadership, and went only to the receiver."""
-
-
-class RefusalNote(msgspec.Struct, frozen=True, array_like=True, tag="hand-over refused"):
-    """The sender has not taken over from `leader`, so no election is under way."""
-
-    leader: int
-
-
-NOTES = msgspec.msgpack.Decoder(HandoverNote | RefusalNote)
 
 
 class HandoverRefusals:
@@ -38,12 +26,8 @@ class HandoverRefusals:
         if successor is not None:
             self._transport.send_note(successor, msgspec.msgpack.encode(HandoverNote()))
 
-    def handle_note(self, sender: Name, text: bytes) -> None:
-        """Handle a note from `sender`, ignoring notes of other types."""
-        try:
-            note = NOTES.decode(text)
-        except (msgspec.MsgspecError, ValueError):
-            return
+    def handle_note(self, sender: Name, note: HandoverNote | RefusalNote) -> None:
+        """Follow a hand-over, so that nobody waits for a successor that has refused it."""
         if isinstance(note, RefusalNote):
             self._replica.died(Name(sender.kind, note.leader))
         elif self._replica.ignored_sender == sender:

@@ -8,6 +8,7 @@ import msgspec
 
 from oneleader.runtime.base.clock import Call
 from oneleader.runtime.coordination.transport import CoordinationTransport
+from oneleader.runtime.protocol.notes import WithdrawalNote
 from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.replica.replica import Replica
 from oneleader.runtime.transport.tcp import TcpTransport
@@ -15,15 +16,6 @@ from oneleader.runtime.transport.tcp import TcpTransport
 REPEAT_SECONDS: Final = 0.5
 VALID_SECONDS: Final = 4 * REPEAT_SECONDS
 """How long a peer counts as withdrawn after it last said so. The note that ends a withdrawal can be lost."""
-
-
-class WithdrawalNote(msgspec.Struct, frozen=True, array_like=True, tag="withdrawal"):
-    """Whether the sender stays out of leadership. A peer that never sends this counts as healthy."""
-
-    is_withdrawn: bool
-
-
-NOTES = msgspec.msgpack.Decoder(WithdrawalNote)
 
 
 class WithdrawalAnnouncer:
@@ -52,10 +44,6 @@ class WithdrawalAnnouncer:
             if self._is_withdrawn:
                 self._repetition = replica.clock.call_at(replica.clock.time() + REPEAT_SECONDS, self._send)
 
-    def handle_note(self, sender: Name, text: bytes) -> None:
-        """Handle a note from `sender`, ignoring notes of other types."""
-        try:
-            note = NOTES.decode(text)
-        except (msgspec.MsgspecError, ValueError):
-            return
+    def handle_note(self, sender: Name, note: WithdrawalNote) -> None:
+        """Record whether `sender` has withdrawn."""
         self._replica.withdrawn_peers.record_withdrawal(sender, VALID_SECONDS if note.is_withdrawn else 0.0)

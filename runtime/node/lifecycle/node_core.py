@@ -154,8 +154,8 @@ class NodeCore:
         vars(wiring.replica.counts).update(vars(self.replica.counts))
         vars(wiring.transport.stats).update(vars(self.transport.stats))
         disk.monitor.durations, disk.monitor.slow_count = self.disk.monitor.durations, self.disk.monitor.slow_count
-        if wiring.rejoiner is not None and self.rejoiner is not None:
-            wiring.rejoiner.completed = self.rejoiner.completed
+        if wiring.cluster.rejoiner is not None and self.rejoiner is not None:
+            wiring.cluster.rejoiner.completed = self.rejoiner.completed
         self._attach(wiring.replica, wiring.transport, failed)
         self.blocks.attach(wiring.replica)
         self.withdrawal.attach(wiring.replica)

@@ -80,12 +80,12 @@ async def assemble_node(
         node.peers_longest_leases = wiring.consistency.longest_leases
         stack.callback(node.exchange.abandon_inputs)
         disk.writes.on_failure = replica.stop
-        node.mode, node.rejoiner, node.admission = wiring.mode, wiring.rejoiner, wiring.admission
+        node.mode, node.rejoiner, node.admission = wiring.mode, wiring.cluster.rejoiner, wiring.cluster.admission
         if isinstance(transport, TcpTransport):
             _add_administration(node, transport, wiring, everyone, stack)
         if wiring.mode is not None and not has_services:  # `run_node` logs this after the address
             wiring.mode.log_startup()
-        wiring.ages.begin()
+        wiring.cluster.ages.begin()
         await disk.flush()  # The time in which peers may recognize a lost or old state must not be spent on this write.
         await wiring.start()
         disk_watcher = node.tasks.start(
@@ -93,11 +93,8 @@ async def assemble_node(
         )
         try:
             if isinstance(transport, TcpTransport):
-                await wiring.registry.wait_for_recognition(transport)
-            replica.start()
-            if wiring.rejoiner is not None:
-                wiring.rejoiner.start()
-            wiring.registry.begin()
+                await wiring.cluster.registry.wait_for_recognition(transport)
+            wiring.cluster.start()
             node.exchange.publish()
             yield node
         finally:
@@ -119,7 +116,7 @@ async def assemble_node(
 async def _store_last_changes(wiring: Wiring, disk: NodeDisk) -> None:
     """Finish the queued writes. One of them may keep the next run from releasing a block that is still running."""
     if not wiring.replica.away:
-        wiring.ages.remember()
+        wiring.cluster.ages.remember()
         await disk.flush()
 
 
@@ -132,7 +129,7 @@ def _add_administration(
 ) -> None:
     """Give a node the parts that change its members, their addresses and its leader, until `stack` is closed."""
     settings, replica = node.settings, node.replica
-    if (removals := wiring.removals) is not None:
+    if (removals := wiring.cluster.removals) is not None:
         book = AddressKeeper(settings, replica, transport, node.disk.writes, removals, everyone)
         node.electorate = MembershipManager(settings, replica, transport, book, removals, lambda: _hand_over(node))
         removals.begin()

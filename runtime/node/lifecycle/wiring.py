@@ -6,19 +6,15 @@ import logging
 import time
 from collections.abc import Callable
 from dataclasses import replace
-from typing import Any, Protocol
+from typing import Any, Protocol, assert_never
 
 from oneleader.runtime.base.clock import get_suspended_seconds
 from oneleader.runtime.base.task_supervisor import TaskSupervisor
-from oneleader.runtime.cluster.admission import Admission
 from oneleader.runtime.cluster.config_consistency import ConsistencyChecker
-from oneleader.runtime.cluster.membership import MembershipManager, lets_members_change
+from oneleader.runtime.cluster.membership import MembershipManager
 from oneleader.runtime.cluster.own_address import warn_of_loopback
-from oneleader.runtime.cluster.rejoin.eligibility import can_rejoin, find_recovery
-from oneleader.runtime.cluster.rejoin.peer_registry import PeerRegistry, StateReplacedError
-from oneleader.runtime.cluster.rejoin.rejoiner import Rejoiner, Surroundings
-from oneleader.runtime.cluster.rejoin.rollback_detection import Ages
-from oneleader.runtime.cluster.removals import Removals
+from oneleader.runtime.cluster.parts import ClusterParts
+from oneleader.runtime.cluster.rejoin.rejoiner import Surroundings
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.configuration.state_location import record_location
 from oneleader.runtime.coordination.addresses import service_at
@@ -35,12 +31,12 @@ from oneleader.runtime.node.lifecycle.host import Host
 from oneleader.runtime.node.observability.leader_announcer import LeaderAnnouncer
 from oneleader.runtime.node.observability.stall_warning import StallWarning
 from oneleader.runtime.persistence.write_queue import WriteQueue
+from oneleader.runtime.protocol import notes
 from oneleader.runtime.protocol.process import Everyone, Name, Process
 from oneleader.runtime.replica.lease.layer import LeaseWorld
 from oneleader.runtime.replica.lease.mode import ExclusiveMode
 from oneleader.runtime.replica.replica import Replica, TakenStep, World
 from oneleader.runtime.transport import MalformedPayloadError
-from oneleader.runtime.transport.handshake import Refusal
 from oneleader.runtime.transport.tcp import TcpTransport
 
 log = logging.getLogger("oneleader")
@@ -88,26 +84,9 @@ class Wiring:
             me, settings.timers, longest_lease, random, lambda message: log.warning("%s", message)
         )
         run = random.getrandbits(62)
-        rejoin = self._rejoin if can_rejoin(settings, process) else None
-        recovery = find_recovery(settings, process)
-        self.ages: Ages = Ages(
-            store,
-            me,
-            path,
-            run,
-            birth=lambda: self.registry.birth,
-            tell=self._send_note,
-            stop=self._stop,
-            rejoin=rejoin,
-            known_birth=lambda peer: self.registry.known.get(peer),
-            recovery=recovery,
-            get_open_write=lambda: store.open_write,
-        )
-        self.registry = PeerRegistry(
-            self.ages, me, settings.peers, process, path, self._send_note, self._exclude, rejoin, recovery
-        )
-        if self.registry.birth is not None:
-            record_location(path, settings.origin.file, str(me), is_empty=not self.registry.promises.is_stored)
+        self.cluster = cluster = ClusterParts(settings, process, store, run, self._send_note, lambda: store.open_write)
+        if cluster.registry.birth is not None:
+            record_location(path, settings.origin.file, str(me), is_empty=not cluster.registry.promises.is_stored)
         tuned = replace(process, timers=settings.timers)
         self.transport = self._create_transport(tuned, service)
         self.transport.writes = store
@@ -119,19 +98,19 @@ class Wiring:
             self.mode = ExclusiveMode(me, terms, setting, self._find_unmet, store)
             lease = LeaseWorld(
                 terms if self.mode.enabled else None,
-                self.ages,
+                cluster.ages,
                 self._send_lease_note,
-                lambda: self.registry.birth or 0,
+                cluster.get_birth,
                 self._send_lease_note_at_once,
             )
         world = World(
             host.clock,
             random,
-            self.registry.promises,
+            cluster.registry.promises,
             to_peers(settings, self.transport, self._receive_own),
             self._follow_leadership,
             fail,
-            record and (lambda took: record(took if self.admission is None else self.admission.annotate(took))),
+            record and (lambda took: record(cluster.annotate(took))),
             lambda timer: self.node.announcer.leaders.record_timeout(timer),
             get_suspended_seconds if host.can_suspend else lambda: 0.0,
             self._find_connected_peers,
@@ -142,19 +121,13 @@ class Wiring:
             self._publish,
         )
         self.replica = Replica(tuned, me.number, everyone, world)
-        self.admission: Admission | None = None
-        self.rejoiner: Rejoiner | None = None
-        self.removals: Removals | None = None
+        cluster.attach(self.replica)
         self._refusals: HandoverRefusals | None = None
         if isinstance(self.transport, TcpTransport):
             if self._uses_hints():
                 self._refusals = HandoverRefusals(self.replica, self.transport)
-            if lets_members_change(process):
-                dial = self.transport.allow_dialling
-                self.removals = Removals(settings, self.replica, self.registry, self.ages, self._send_note, dial)
             surroundings = Surroundings(self.transport, world.loop, random, time.time_ns)
-            self.admission = Admission(settings, self.replica, self.registry, self.ages, surroundings, self._withdraw)
-            self.rejoiner = self.admission.rejoiner
+            cluster.meet_peers(settings, surroundings, self.transport.allow_dialling, self._withdraw)
 
     async def start(self) -> None:
         """Start the transport. May raise `OSError` or `InsecureAddressError`."""
@@ -168,8 +141,7 @@ class Wiring:
     async def close(self) -> None:
         """Stop the background tasks, and close the transport."""
         self.tasks.close()
-        if self.admission is not None:
-            self.admission.close()
+        self.cluster.close()
         await self.transport.close()
 
     def _create_transport(
@@ -180,15 +152,15 @@ class Wiring:
             return create_tcp_transport(
                 settings,
                 self._process,
-                self.registry.first(self._receive),
+                self.cluster.screen(self._receive),
                 self._handle_disconnect,
-                self._handle_note,
+                self._receive_note,
                 self._random,
-                self.registry,
+                self.cluster.registry,
                 self._list_greetings,
                 self._find_strangers,
                 self._handle_connection,
-                self._handle_refusal,
+                self.cluster.handle_refusal,
                 self._find_removed,
                 self._host.create_transport,
             )
@@ -198,8 +170,6 @@ class Wiring:
         return CoordinationTransport(service, tuned, settings.lease, self._receive, where)
 
     def _receive(self, sender: Name, payload: bytes) -> None:
-        if self.ages.is_older(sender):
-            return
         self.node.announcer.leaders.record_message(sender)
         if not self.replica.received(sender, payload):
             raise MalformedPayloadError
@@ -216,26 +186,60 @@ class Wiring:
     def _receive_own(self, sender: Name, payload: bytes) -> None:
         self.replica.received(sender, payload)
 
-    def _handle_note(self, sender: Name, text: bytes) -> None:
-        lease = self.replica.lease
-        if lease is not None and self._is_trusted(sender) and lease.handle_note(sender.number, text):
-            return
-        if self.mode is not None and sender.kind == self._process.kind:
-            self.mode.handle_note(sender, text)
-        self.registry.handle_note(sender, text)
-        self.ages.handle_note(sender, text)
-        if self.admission is not None:
-            self.admission.handle_note(sender, text)
-            self._publish()
-        self.consistency.handle_note(sender, text)
-        self.node.announcer.leaders.handle_note(sender, text)
-        self.node.health.handle_note(sender, text)
-        self.node.withdrawal_announcer.handle_note(sender, text)
-        if self._refusals is not None:
-            self._refusals.handle_note(sender, text)
-        for part in (self.removals, self.node.electorate, self.node.mover):
-            if part is not None:
-                part.handle_note(text)
+    def _receive_note(self, sender: Name, text: bytes) -> None:
+        try:
+            note = notes.decode_note(text)
+        except ValueError:
+            raise MalformedPayloadError from None
+        self.handle_note(sender, note)
+
+    def handle_note(self, sender: Name, note: notes.Note) -> None:
+        """Pass a note to the parts that act on it. A node that lacks such a part ignores the note."""
+        node = self.node
+        match note:
+            case notes.Ask() | notes.Grant() | notes.Release() | notes.Extension() | notes.Inquiry():
+                if self.replica.lease is not None and self._is_trusted(sender):
+                    self.replica.lease.handle_note(sender.number, note)
+            case notes.ModeNote():
+                if self.mode is not None and sender.kind == self._process.kind:
+                    self.mode.handle_note(sender, note)
+            case (
+                notes.States()
+                | notes.Age()
+                | notes.RollbackNote()
+                | notes.Query()
+                | notes.Report()
+                | notes.Question()
+                | notes.Answer()
+                | notes.Departures()
+            ):
+                self.cluster.handle_note(sender, note)
+                self._publish()
+            case (
+                notes.ChangeRequest()
+                | notes.ChangeConfirmation()
+                | notes.Probe()
+                | notes.AddressBook()
+                | notes.FounderAddresses()
+            ):
+                if node.electorate is not None:
+                    node.electorate.handle_note(note)
+            case notes.ConfigNote():
+                self.consistency.handle_note(sender, note)
+            case notes.LeaderNote() | notes.FollowerNote():
+                node.announcer.leaders.handle_note(sender, note)
+            case notes.MoveRequest():
+                if node.mover is not None:
+                    node.mover.handle_note(note)
+            case notes.HandoverNote() | notes.RefusalNote():
+                if self._refusals is not None:
+                    self._refusals.handle_note(sender, note)
+            case notes.WithdrawalNote():
+                node.withdrawal_announcer.handle_note(sender, note)
+            case notes.HealthQuery() | notes.HealthReport():
+                node.health.handle_note(sender, note)
+            case _:
+                assert_never(note)
 
     def _find_unmet(self) -> str:
         """Return what the proof of one leader at a time lacks for this cluster, counting its former members."""
@@ -247,23 +251,16 @@ class Wiring:
     def _is_trusted(self, peer: Name) -> bool:
         """Return whether `peer` may take part in the lease layer, which it may not if it has forgotten promises."""
         is_fellow = peer.kind == self._process.kind and peer in self._settings.addresses
-        return is_fellow and self.registry.recognizes(peer) and not self.ages.is_older(peer)
+        return is_fellow and self.cluster.trusts(peer)
 
     def _handle_connection(self, peer: Name) -> None:
         if self.replica.lease is not None:
             self.replica.lease.inquire()  # The peer may be a leader that has restarted.
-        if self.admission is not None:
-            self.admission.handle_connection(peer)
-
-    def _handle_refusal(self, dialled: Name | None, refusal: Refusal) -> None:
-        if self.removals is not None:
-            self.removals.handle_refusal(refusal)
-        if self.admission is not None:
-            self.admission.handle_refusal(dialled, refusal)
+        self.cluster.handle_connection(peer)
 
     def _withdraw(self) -> None:
         """Report a failure while the node could form a second cluster, and end the report afterwards."""
-        if self.admission is not None and (dispute := self.admission.dispute) is not None:
+        if self.cluster.admission is not None and (dispute := self.cluster.admission.dispute) is not None:
             self.node.withdrawal.begin(Cause.DISPUTE, dispute)
         else:
             self.node.withdrawal.end(Cause.DISPUTE)
@@ -298,36 +295,27 @@ class Wiring:
 
     def _list_greetings(self) -> tuple[bytes, ...]:
         electorate = self.node.electorate
-        parts = (self.removals,) if electorate is None else (self.removals, electorate.book, electorate.prober)
+        parts = (
+            (self.cluster.removals,)
+            if electorate is None
+            else (self.cluster.removals, electorate.book, electorate.prober)
+        )
         membership = [part.greeting() for part in parts if part is not None]
         if electorate is not None:
             membership.append(electorate.book.introduce_founders())
         mode = () if self.mode is None else (self.mode.greeting(),)
         others = (self.consistency.greeting, *mode, *membership, self.node.withdrawal_announcer.greeting())
-        return (self.registry.greeting(), *self.ages.greetings(), *others)
+        return (*self.cluster.list_greetings(), *others)
 
     def _find_strangers(self) -> frozenset[Name]:
         return frozenset() if self.node.electorate is None else self.node.electorate.book.list_strangers()
 
     def _find_removed(self) -> dict[Name, int]:
-        if self.removals is None or self.node.electorate is None:
+        if self.cluster.removals is None or self.node.electorate is None:
             return {}
-        refused = self.removals.list_refused()
+        refused = self.cluster.removals.list_refused()
         return {name: refused[name.number] for name in self.node.electorate.book.find_names(refused)}
 
     def _send_note(self, note: bytes) -> None:
         if isinstance(self.transport, TcpTransport):
             self.transport.note(note)
-
-    def _rejoin(self, witness: Name, known_birth: int | None = None) -> None:
-        if self.rejoiner is not None:
-            self.rejoiner.begin(witness, known_birth)
-
-    def _exclude(self, reason: Exception) -> None:
-        if self.removals is not None and isinstance(reason, StateReplacedError):
-            self.removals.exclude(reason)
-        else:
-            self._stop(reason)
-
-    def _stop(self, reason: Exception) -> None:
-        (self.admission or self.replica).stop(reason)

@@ -11,9 +11,8 @@ import threading
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
 
-import msgspec
-
 from oneleader.runtime.base.time_format import format_duration, format_timestamp
+from oneleader.runtime.protocol.notes import FollowerNote, LeaderNote
 from oneleader.runtime.protocol.process import Name, Timer
 
 SILENCE_SECONDS = 3.5
@@ -22,28 +21,6 @@ RELAY_FRESHNESS_SECONDS = 1.5
 """A node relays an announcement only if it has heard from the leader directly within this many seconds."""
 MAX_QUOTE_CHARACTERS = 200
 """The maximum number of characters to quote from a peer's note."""
-
-
-class LeaderNote(msgspec.Struct, frozen=True, array_like=True, tag="leads"):
-    """A node's announcement of its own leadership. Later versions may add fields and other note types."""
-
-    token: int | None
-    """None if the node is no longer leader."""
-    seconds: float
-    """How long this has been the case."""
-    why: str
-
-
-class FollowerNote(msgspec.Struct, frozen=True, array_like=True, tag="follows"):
-    """A relayed announcement from a node that hears the leader directly."""
-
-    leader: tuple[str, int]
-    token: int
-    seconds: float
-    why: str
-
-
-NOTES = msgspec.msgpack.Decoder(LeaderNote | FollowerNote)
 
 
 @dataclass(frozen=True)
@@ -192,12 +169,8 @@ class Leaders:
 
     # Notes from peers
 
-    def handle_note(self, peer: Name, text: bytes) -> None:
-        """Handle a note from `peer`. Notes that cannot be decoded, such as a later version's, are ignored."""
-        try:
-            note = NOTES.decode(text)
-        except (msgspec.MsgspecError, ValueError):
-            return
+    def handle_note(self, peer: Name, note: LeaderNote | FollowerNote) -> None:
+        """Learn from `peer` who leads."""
         self.record_message(peer)
         who = peer if isinstance(note, LeaderNote) else Name(_sanitize(note.leader[0]), note.leader[1])
         who = next((member for member in self._members if member == who), who)

@@ -19,33 +19,16 @@ from oneleader.runtime.base.clock import Call, Clock
 from oneleader.runtime.configuration.lease_terms import MAX_PROMISE_SECONDS, LeaseTerms
 from oneleader.runtime.persistence.storage import DurableStore, StorageError
 from oneleader.runtime.persistence.write_queue import NO_PENDING_WRITES, WriteBarrier
+from oneleader.runtime.protocol.notes import Ask, Extension, Grant, Inquiry, LeaseNote, Release, SessionId
 from oneleader.runtime.replica.lease import machine
 from oneleader.runtime.replica.lease.confirmation import NEVER
-from oneleader.runtime.replica.lease.machine import Ask, Grant, Grantor, Session, SessionId
+from oneleader.runtime.replica.lease.machine import Grantor, Session
 
 ROW: Final = "lease promise"
 """The name of the stored field. It cannot clash with a protocol field, because those contain no spaces."""
 MAX_EXTENSION_SECONDS: Final = 5.0
 """For how long after its session a block keeps the successor waiting. A block that hangs must not stop the cluster."""
 EXTENSIONS_PER_LEASE: Final = 4
-
-
-class Release(msgspec.Struct, frozen=True, array_like=True, tag="lease release"):
-    """A leader's notice that a session and its blocks have ended."""
-
-    session: SessionId
-
-
-class Extension(msgspec.Struct, frozen=True, array_like=True, tag="lease extension"):
-    """A leader's notice that a block of a session that has ended is still running."""
-
-    session: SessionId
-
-
-class Inquiry(msgspec.Struct, frozen=True, array_like=True, tag="lease inquiry"):
-    """A grantor's request for a release, in case that was lost or the session's leader has restarted."""
-
-    session: SessionId
 
 
 class StoredPromise(msgspec.Struct, frozen=True, array_like=True):
@@ -58,8 +41,6 @@ class StoredPromise(msgspec.Struct, frozen=True, array_like=True):
     """The sessions whose blocks outlived the node. A later run cannot see them end, so it never releases them."""
 
 
-Note = Ask | Grant | Release | Extension | Inquiry
-NOTES = msgspec.msgpack.Decoder(Note)
 STORED = msgspec.msgpack.Decoder(StoredPromise)
 _encode = msgspec.msgpack.Encoder().encode
 
@@ -156,16 +137,8 @@ class LeaseLayer:
         unknown = machine.restart(max(longest, self._grantor.longest), since)
         self._commit(replace(unknown, until=max(unknown.until, self._grantor.until)))
 
-    def handle_note(self, sender: int, text: bytes) -> bool:
-        """Handle a note from the node `sender`, and return whether it was one of this layer's."""
-        try:
-            note = NOTES.decode(text)
-        except (msgspec.MsgspecError, ValueError):
-            return False
-        self._handle(sender, note)
-        return True
-
-    def _handle(self, sender: int, note: Note) -> None:
+    def handle_note(self, sender: int, note: LeaseNote) -> None:
+        """Handle a note from the node `sender`, which may be this one."""
         match note:
             case Ask():
                 if 0 < note.duration <= MAX_PROMISE_SECONDS:
@@ -185,21 +158,21 @@ class LeaseLayer:
             case _:
                 assert_never(note)
 
-    def _send(self, to: int, note: Note) -> None:
+    def _send(self, to: int, note: LeaseNote) -> None:
         if self._is_closed:
             return
         # Only a grant relies on the disk. The other notes report on blocks, which end no sooner if the disk is slow.
         is_grant = isinstance(note, Grant)
         if to == self._owner.me and is_grant:
-            self._owner.writes.run_after_writes(partial(self._handle, to, note), may_be_lost=True)
+            self._owner.writes.run_after_writes(partial(self.handle_note, to, note), may_be_lost=True)
         elif to == self._owner.me:
-            self._handle(to, note)
+            self.handle_note(to, note)
         elif not is_grant and self._world.send_at_once is not None:
             self._world.send_at_once(to, _encode(note))
         else:
             self._world.send(to, _encode(note), b"")
 
-    def _broadcast(self, note: Note) -> None:
+    def _broadcast(self, note: LeaseNote) -> None:
         for node in sorted({self._owner.me, *self._owner.list_nodes()}):
             self._send(node, note)
 

@@ -12,43 +12,13 @@ therefore never act at once.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import NamedTuple
 
 import msgspec
 from msgspec.structs import replace
 
 from oneleader.runtime.configuration.lease_terms import LeaseTerms
+from oneleader.runtime.protocol.notes import Ask, Grant, SessionId
 from oneleader.runtime.replica.lease.confirmation import NEVER
-
-
-class SessionId(NamedTuple):
-    """The identity of a session, which is never reused."""
-
-    owner: int
-    """The number of the node that leads."""
-    birth: int
-    """The birth of that node's state file. Only a process that holds this file can know that the session has ended."""
-    serial: int
-
-
-class Ask(msgspec.Struct, frozen=True, array_like=True, tag="lease ask"):
-    """A leader's request for a promise of `duration` seconds. `sent_at` is on the leader's clock."""
-
-    session: SessionId
-    token: int
-    sent_at: float
-    duration: float
-    letter: int = 0
-    """The number of the protocol message that has to be acknowledged first."""
-
-
-class Grant(msgspec.Struct, frozen=True, array_like=True, tag="lease grant"):
-    """The answer to an `Ask`, whose fields it repeats."""
-
-    session: SessionId
-    sent_at: float
-    duration: float
-
 
 # The grantor
 

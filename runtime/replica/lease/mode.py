@@ -14,6 +14,7 @@ import msgspec
 
 from oneleader.runtime.configuration.lease_terms import LeaseTerms
 from oneleader.runtime.persistence.storage import DurableStore
+from oneleader.runtime.protocol.notes import ModeNote
 from oneleader.runtime.protocol.process import Name
 
 log = logging.getLogger("oneleader")
@@ -22,16 +23,6 @@ ROW: Final = "exclusive by default"
 """The name of a stored field that is always set to true. After a rollback, the previous release would otherwise lead
 without grants."""
 STORED = msgspec.msgpack.Decoder(bool | None)
-
-
-class ModeNote(msgspec.Struct, frozen=True, array_like=True, tag="exclusive"):
-    """A node's announcement of whether it acts only with grants, and whether the setting `exclusive` decided that."""
-
-    enabled: bool
-    configured: bool
-
-
-NOTES = msgspec.msgpack.Decoder(ModeNote)
 
 
 @dataclass(frozen=True)
@@ -92,12 +83,8 @@ class ExclusiveMode:
             level = logging.INFO if self._setting is False else logging.WARNING
             log.log(level, "two leaders can overlap, because %s", self._explain_gap(()))
 
-    def handle_note(self, peer: Name, text: bytes) -> None:
-        """Handle a note from `peer`, ignoring notes of other types."""
-        try:
-            note = NOTES.decode(text)
-        except (msgspec.MsgspecError, ValueError):
-            return
+    def handle_note(self, peer: Name, note: ModeNote) -> None:
+        """Record the mode of `peer`, and warn if it undoes this node's guarantee."""
         before, self._peer_modes[peer] = self._peer_modes.get(peer), note
         if self.enabled and not note.enabled and note != before:
             log.warning("two leaders can overlap, because %s", self._explain_gap((peer,)))

@@ -14,6 +14,7 @@ import pytest
 from oneleader.generated.raft.node import PROCESS
 from oneleader.runtime.cluster.config_consistency import MAX_RUNS_PER_PEER, ConsistencyChecker
 from oneleader.runtime.node.api import open_node
+from oneleader.runtime.protocol.notes import decode_note
 from oneleader.runtime.protocol.process import Name, Timer
 from oneleader.runtime.transport.addresses import Address
 from tests.runtime.node_support import LONG, SECONDS, SHORT, settings
@@ -29,12 +30,12 @@ def like(warned: list[str], seed: int = 0, shortest: float = 0.15, longest_lease
 def test_timer_mismatch_warns_once() -> None:
     warned: list[str] = []
     mine = like(warned)
-    mine.handle_note(TWO, like([]).greeting)
-    mine.handle_note(OTHER, like([], shortest=0.2).greeting)  # another kind of process has timers of its own
-    mine.handle_note(TWO, b"\xc1")
+    mine.handle_note(TWO, decode_note(like([]).greeting))
+    # Another type of process has timers of its own.
+    mine.handle_note(OTHER, decode_note(like([], shortest=0.2).greeting))
     assert warned == []
     for _ in range(2):
-        mine.handle_note(TWO, like([], shortest=0.2).greeting)
+        mine.handle_note(TWO, decode_note(like([], shortest=0.2).greeting))
     (said,) = warned
     assert "node2 uses different timers from node1: election 200 ms .. 300 ms, not 150 ms .. 300 ms. Use the" in said
 
@@ -49,11 +50,11 @@ class EarlierNote(msgspec.Struct, array_like=True, tag="runs"):
 def test_longest_lease_is_compared_unless_a_peer_is_too_old_to_send_it() -> None:
     warned: list[str] = []
     mine = like(warned)
-    mine.handle_note(TWO, like([], longest_lease=30.0).greeting)
+    mine.handle_note(TWO, decode_note(like([], longest_lease=30.0).greeting))
     assert (mine.longest_leases, len(warned)) == ({TWO: 30.0}, 1)
     as_read_earlier = msgspec.msgpack.decode(mine.greeting, type=EarlierNote)
     assert len(as_read_earlier.timers) == 2
-    mine.handle_note(TWO, msgspec.msgpack.encode(as_read_earlier))
+    mine.handle_note(TWO, decode_note(msgspec.msgpack.encode(as_read_earlier)))
     assert (mine.longest_leases, len(warned)) == ({}, 1)
 
 
@@ -62,12 +63,12 @@ def test_duplicate_node_process_warns_once() -> None:
     mine = like(warned)
     first, second = (like([], seed).greeting for seed in (1, 2))
     for greeting in (first, first, second, second):  # it was started again
-        mine.handle_note(TWO, greeting)
+        mine.handle_note(TWO, decode_note(greeting))
     assert warned == []
-    mine.handle_note(TWO, first)
+    mine.handle_note(TWO, decode_note(first))
     assert warned[0].startswith("two processes are running as node2")
     for seed in range(3, 3 + 2 * MAX_RUNS_PER_PEER):
-        mine.handle_note(TWO, like([], seed).greeting)
+        mine.handle_note(TWO, decode_note(like([], seed).greeting))
     assert len(warned) == 1
 
 

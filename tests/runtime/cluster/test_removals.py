@@ -4,10 +4,11 @@ from http import HTTPStatus
 
 import pytest
 
-from oneleader.runtime.cluster.removals import Departures, RemovedError
+from oneleader.runtime.cluster.removals import RemovedError
 from oneleader.runtime.hosting.http import _check_health
 from oneleader.runtime.node.lifecycle.state_file import check_state
 from oneleader.runtime.persistence.storage import ForeignStateError
+from oneleader.runtime.protocol.notes import Departures
 from oneleader.runtime.transport.stats import Reason
 from tests.runtime.cluster.runbook_support import HOST_NAMES, NUMBERED, wait_for
 

@@ -19,12 +19,12 @@ from oneleader.runtime.configuration.lease_terms import LeaseTerms
 from oneleader.runtime.persistence import write_queue
 from oneleader.runtime.persistence.storage import StorageError
 from oneleader.runtime.persistence.write_queue import WriteQueue
+from oneleader.runtime.protocol.notes import Grant, decode_note
 from oneleader.runtime.protocol.process import Name, Process
 from oneleader.runtime.protocol.steps import Step
 from oneleader.runtime.protocol.wire import codec_of
 from oneleader.runtime.replica.lease import layer
 from oneleader.runtime.replica.lease.layer import LeaseWorld
-from oneleader.runtime.replica.lease.machine import Grant
 from oneleader.runtime.replica.replica import Replica, World
 from oneleader.runtime.simulation.application import Application, BlockLog
 from oneleader.runtime.simulation.loop import VirtualLoop
@@ -198,14 +198,14 @@ class SlowCluster:
     def _transmit(self, sender: int, to: int, note: bytes, payload: bytes) -> None:
         if payload and not isinstance(message := CODEC.decode(payload).message, Ask | Yes):
             assert message.term <= self.read_term(sender)
-        if note and isinstance(layer.NOTES.decode(note), Grant):
+        if note and isinstance(decode_note(note), Grant):
             self._assert_promise_is_stored(sender)
         self.loop.call_later(0.001, self._deliver, sender, to, note, payload)
 
     def _deliver(self, sender: int, to: int, note: bytes, payload: bytes) -> None:
         replica = self.nodes[to][0]
         if note:
-            replica.lease.handle_note(sender, note)
+            replica.lease.handle_note(sender, decode_note(note))
         if payload:
             replica.received(Name("node", sender), payload)
 

@@ -38,7 +38,7 @@ def test_emptied_node_rejoins_and_votes():
     elect(cluster)
     assert cluster.wipe(NAMES[0])
     cluster.start(NAMES[0])
-    assert cluster.run(20, lambda: cluster.members[NAMES[0]].guard.admission.rejoiner.completed)
+    assert cluster.run(20, lambda: cluster.members[NAMES[0]].guard.parts.admission.rejoiner.completed)
     cluster.kill(NAMES[1])
     elect(cluster)
 

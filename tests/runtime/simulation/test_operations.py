@@ -93,5 +93,5 @@ def test_deleted_state_is_lost_only_if_its_node_dies_before_the_disk_test(is_tes
     events = [FaultEvent(2.0, Fault.DELETE, names), *[FaultEvent(2.1, Fault.TEST_DISK, names)] * is_tested]
     events += [FaultEvent(2.2, fault, names[:1]) for fault in (Fault.KILL, Fault.START)]
     assert play(cluster, tuple(events), 6.0) is None
-    assert cluster.members[names[0]].guard.admission.rejoiner.completed == (not is_tested)
+    assert cluster.members[names[0]].guard.parts.admission.rejoiner.completed == (not is_tested)
     assert cluster.confirmed_leaders()

@@ -13,7 +13,7 @@ from oneleader.modelcheck.liveness.timely import node_failovers
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.semantics.pace import CLEANUP, CLOCK_DRIFT, Pace
-from oneleader.runtime.replica.replica import fast_failover
+from oneleader.runtime.replica import fast_failover
 from oneleader.runtime.simulation.cluster import LeaseSettings
 from oneleader.sizing.trials.distributions import Uniform
 from oneleader.sizing.trials.environment import tabulate_delays

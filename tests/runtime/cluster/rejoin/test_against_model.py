@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from oneleader.modelcheck.proof.trusted.runtime_models.formulas import FiniteUniverse
 from oneleader.modelcheck.proof.trusted.runtime_models.rejoin import MEMBER, Rejoin
 from oneleader.runtime.cluster.rejoin import machine
+from oneleader.runtime.protocol.notes import Question
 
 STEP_COUNT = 400
 
@@ -81,7 +82,7 @@ class Run:
         mean_age = self.random.choice((2, 2, 2, 40))
         index = -1 - min(int(self.random.expovariate(1 / mean_age)), len(self.packets) - 1)
         sender, node, note = self.packets[index] if self.random.random() < 0.3 else self.packets.pop(index)
-        (self._answer if isinstance(note, machine.Question) else self._receive)(node, sender, note)
+        (self._answer if isinstance(note, Question) else self._receive)(node, sender, note)
 
     def _update(self, node, peer, after):
         if (birth := after.peers[peer].birth) != self.machines[node].peers[peer].birth:

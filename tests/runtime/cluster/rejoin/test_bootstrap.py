@@ -6,7 +6,8 @@ import msgspec
 import pytest
 
 from oneleader.runtime.cluster.rejoin import bootstrap
-from oneleader.runtime.cluster.rejoin.bootstrap import Census, Report
+from oneleader.runtime.cluster.rejoin.bootstrap import Census
+from oneleader.runtime.protocol.notes import Report
 from oneleader.runtime.protocol.process import Name
 from tests.modelcheck.proof.trusted.runtime_models.runs_support import BootstrapRun, DisabledStepError
 

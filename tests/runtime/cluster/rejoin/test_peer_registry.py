@@ -19,10 +19,10 @@ from oneleader.runtime.cluster.rejoin.peer_registry import (
     STATES,
     PeerRegistry,
     StateReplacedError,
-    States,
     create_initial_fields,
 )
 from oneleader.runtime.persistence.storage import MemoryStorage, StorageError
+from oneleader.runtime.protocol.notes import States, decode_note
 from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.simulation.cluster import Cluster, TwoLeadersError, cluster_of
 from oneleader.runtime.transport import MalformedPayloadError
@@ -74,7 +74,7 @@ def refused(dialling: Node, accepting: Node) -> Reason | None:
 
 def test_message_sender_is_persisted_and_announced() -> None:
     node = Node().begun()
-    node.registry.handle_note(TWO, note(22))
+    node.registry.handle_note(TWO, decode_note(note(22)))
     assert not node.registry.known
     node.take(TWO, b"vote")
     assert node.got == [(TWO, b"vote")]
@@ -86,10 +86,10 @@ def test_message_sender_is_persisted_and_announced() -> None:
 
 def test_peer_with_durable_state_is_registered_from_greeting() -> None:
     node, other = Node().begun(), Node(TWO)
-    node.registry.handle_note(TWO, other.registry.greeting())
+    node.registry.handle_note(TWO, decode_note(other.registry.greeting()))
     assert node.registry.known == {}
     other.registry.promises.store({"term": b"\x01"})
-    node.registry.handle_note(TWO, other.registry.greeting())
+    node.registry.handle_note(TWO, decode_note(other.registry.greeting()))
     assert node.registry.known == {TWO: other.registry.birth}
 
 
@@ -108,11 +108,11 @@ def test_message_is_dropped_if_sender_cannot_be_persisted() -> None:
 def test_peer_with_different_state_id_is_rejected() -> None:
     old, emptied, other = Node(TWO), Node(TWO), Node().begun()
     assert refused(old, other) is None
-    other.registry.handle_note(TWO, old.registry.greeting())
+    other.registry.handle_note(TWO, decode_note(old.registry.greeting()))
     other.take(TWO, b"vote")
     assert refused(old, other) is None
     assert refused(emptied, other) is Reason.STATE
-    other.registry.handle_note(TWO, emptied.registry.greeting())  # where the connection was there before
+    other.registry.handle_note(TWO, decode_note(emptied.registry.greeting()))  # where the connection was there before
     other.take(TWO, b"another vote")
     assert other.got == [(TWO, b"vote")]
 
@@ -148,7 +148,7 @@ def test_spec_with_disk_loss_accepts_wiped_node() -> None:
     node.registry.known[TWO] = 22
     emptied = Node(TWO, loses_disks=True)
     assert refused(emptied, node) is None
-    node.registry.handle_note(TWO, emptied.registry.greeting())
+    node.registry.handle_note(TWO, decode_note(emptied.registry.greeting()))
     node.take(TWO, b"vote")
     assert node.got == [(TWO, b"vote")]
 
@@ -160,17 +160,16 @@ def test_node_with_durable_state_ignores_later_impostor() -> None:
     assert isinstance(blank.problems[0], StateReplacedError)
     assert not known.problems
     assert known.registry.birth is not None
-    known.registry.handle_note(TWO, note(22, (ONE, known.registry.birth + 1)))
+    known.registry.handle_note(TWO, decode_note(note(22, (ONE, known.registry.birth + 1))))
     assert not known.problems
-    known.registry.handle_note(TWO, note(22, (ONE, known.registry.birth - 1)))
+    known.registry.handle_note(TWO, decode_note(note(22, (ONE, known.registry.birth - 1))))
     assert "node2 knows node1 by a different state file" in str(known.problems[0])
 
 
 def test_lowest_reported_state_id_is_kept() -> None:
     node = Node()
     for birth in (33, 22, 44):
-        node.registry.handle_note(TWO, note(1, (THREE, birth), (Name("node", 9), 1)))
-    node.registry.handle_note(TWO, b"\xc1")
+        node.registry.handle_note(TWO, decode_note(note(1, (THREE, birth), (Name("node", 9), 1))))
     assert node.registry.known == {THREE: 22}
 
 
@@ -245,7 +244,7 @@ class Simulated:
             if refused(running[one], running[other]) is not None:
                 running[one].registry.handle_refusal(other, running[other].registry.known[one])
             elif refused(running[other], running[one]) is None:
-                running[other].registry.handle_note(one, running[one].registry.greeting())
+                running[other].registry.handle_note(one, decode_note(running[one].registry.greeting()))
         for name, node in running.items():
             if node.problems:  # it takes no part
                 self.cluster.kill(name)
@@ -253,7 +252,7 @@ class Simulated:
     def tell(self, sender: Name, note: bytes) -> None:
         for name, node in self.running().items():
             if name != sender and (sender, name) not in self.cluster.network.cut:
-                node.registry.handle_note(sender, note)
+                node.registry.handle_note(sender, decode_note(note))
 
     def empty(self, name: Name) -> None:
         self.cluster.kill(name)
@@ -346,5 +345,5 @@ def test_dynamic_membership_records_state_ids_of_non_members() -> None:
         met = PeerRegistry(
             MemoryStorage(create_initial_fields()), ONE, ALL - {ONE}, process, "state", lambda _: None, pytest.fail
         )
-        met.handle_note(TWO, note(22, (later, 77)))
+        met.handle_note(TWO, decode_note(note(22, (later, 77))))
         assert met.known == known

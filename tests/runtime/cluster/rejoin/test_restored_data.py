@@ -62,8 +62,8 @@ def test_stale_node_wins_only_after_a_false_confirmation(processes, confirmed, w
         cluster.run(2)
         member = cluster.members[SECOND]
         assert not member.replica.counts.steps
-        assert member.guard.admission.confirm_restored({"last_index": confirmed})
-        assert cluster.run(5, lambda member=member: member.guard.admission.rejoiner.completed)
+        assert member.guard.parts.admission.confirm_restored({"last_index": confirmed})
+        assert cluster.run(5, lambda member=member: member.guard.parts.admission.rejoiner.completed)
         cluster.close()
         for name in (SECOND, STALE):
             cluster.start(name)
@@ -94,15 +94,15 @@ def test_crash_after_any_write_keeps_the_node_out_or_keeps_its_values(processes,
 
         with monkeypatch.context() as patch, contextlib.suppress(SystemExit):
             patch.setattr(type(member.disk), "store", store_and_crash)
-            member.guard.admission.confirm_restored({"last_index": 1})
+            member.guard.parts.admission.confirm_restored({"last_index": 1})
             cluster.run(2)
         cluster.kill(SECOND)
         cluster.start(SECOND)
         cluster.run(1)
         if member.replica.counts.steps:
             return member.replica.state.last_index
-        assert member.guard.admission.confirm_restored({"last_index": 1})
-        assert cluster.run(5, lambda: member.guard.admission.rejoiner.completed)
+        assert member.guard.parts.admission.confirm_restored({"last_index": 1})
+        assert cluster.run(5, lambda: member.guard.parts.admission.rejoiner.completed)
         return None
 
     assert set(map(crash_after, range(1, 16))) == ({None, 0} if omits_values else {None, 1})

@@ -10,6 +10,7 @@ import pytest
 from oneleader.runtime.cluster.rejoin.peer_registry import StateReplacedError
 from oneleader.runtime.cluster.rejoin.rollback_detection import MAX_HISTORY_RUNS, ROW, Ages
 from oneleader.runtime.persistence.storage import MemoryStorage
+from oneleader.runtime.protocol.notes import decode_note
 from oneleader.runtime.protocol.process import Name
 
 ONE, TWO = Name("node", 0), Name("node", 1)
@@ -28,7 +29,7 @@ class Node:
 
     def tell(self, note: bytes) -> None:
         for other in self.others:
-            other.ages.handle_note(self.me, note)
+            other.ages.handle_note(self.me, decode_note(note))
 
     def meets(self, other: Node) -> Node:
         self.others, other.others = [other], [self]

@@ -12,7 +12,6 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-import msgspec
 import pytest
 
 from oneleader.generated.raft.node import PROCESS
@@ -21,8 +20,8 @@ from oneleader.runtime.hosting.supervision.command import Command, run_while_lea
 from oneleader.runtime.hosting.threads import Election
 from oneleader.runtime.node.api import NodeFailedError
 from oneleader.runtime.persistence.storage import StorageError
+from oneleader.runtime.protocol.notes import ModeNote
 from oneleader.runtime.protocol.process import Name
-from oneleader.runtime.replica.lease.mode import ModeNote
 from tests.paths import ROOT
 from tests.runtime.hosting.threads_support import FOLLOWS, STANDS, others
 from tests.runtime.node.observability.leader_announcer_support import led_by_the_first
@@ -168,7 +167,7 @@ def test_command_is_delayed_only_without_the_guarantee(
         async with led_by_the_first(tmp_path, ports) as cluster:
             await eventually_async(lambda: cluster.nodes[1].status().exclusive.in_force)
             if not is_guaranteed:
-                cluster.nodes[1].mode.handle_note(Name("node", 2), msgspec.msgpack.encode(ModeNote(False, True)))
+                cluster.nodes[1].mode.handle_note(Name("node", 2), ModeNote(False, True))
             assert await run_while_leading(cluster.nodes[1], Command(("true",), 0.04), lambda: None) == 0
 
     with caplog.at_level("INFO", logger="oneleader"):

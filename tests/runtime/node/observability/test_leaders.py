@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import msgspec
 import pytest
 
-from oneleader.runtime.node.observability.leaders import SILENCE_SECONDS, FollowerNote, Leader, LeaderNote, Leaders
+from oneleader.runtime.node.observability.leaders import SILENCE_SECONDS, Leader, Leaders
+from oneleader.runtime.protocol.notes import FollowerNote, LeaderNote
 from oneleader.runtime.protocol.process import Name, Timer
 
 ONE, TWO, THREE = (Name("node", number) for number in range(3))
@@ -36,7 +36,7 @@ class Cluster:
         assert note is not None
         for name, node in self.nodes.items():
             if name != sender and not self.cut & {name, sender}:
-                node.handle_note(sender, msgspec.msgpack.encode(note))
+                node.handle_note(sender, note)
 
     def after(self, seconds: float) -> None:
         self.clock.now += seconds
@@ -126,7 +126,7 @@ def test_only_nodes_that_hear_leader_relay_it(cluster: Cluster) -> None:
         assert node.get_leader() == Leader("node1", 4, "2001-09-09T01:48:20.000Z")
     assert all(len(said) == 1 for said in cluster.said.values())
     assert cluster.nodes[THREE].get_periodic_note() is None
-    late.handle_note(TWO, msgspec.msgpack.encode(cluster.nodes[TWO].get_periodic_note()))
+    late.handle_note(TWO, cluster.nodes[TWO].get_periodic_note())
     assert late.get_leader() == cluster.nodes[TWO].get_leader()
 
 
@@ -155,14 +155,6 @@ def test_reconfirmed_leadership_is_reported(cluster: Cluster) -> None:
     )
     cluster.write(ONE, cluster.nodes[ONE].record_own_leadership(4))
     assert cluster.said[THREE][-1] == "node1 is the leader of orders (token 4): its leadership was confirmed again"
-
-
-@pytest.mark.parametrize(
-    "note", [b"", b"\xc1", b"\x93\xa5later\x01\x02", msgspec.msgpack.encode(["leads", "x", 0, ""])]
-)
-def test_unknown_notes_are_ignored(note: bytes, cluster: Cluster) -> None:
-    cluster.nodes[TWO].handle_note(THREE, note)
-    assert len(cluster.said[TWO]) == 1
 
 
 def test_peer_supplied_reason_is_sanitized_and_truncated(cluster: Cluster) -> None:

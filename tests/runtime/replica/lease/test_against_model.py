@@ -13,8 +13,10 @@ from oneleader.modelcheck.proof.trusted.runtime_models.formulas import FiniteUni
 from oneleader.modelcheck.proof.trusted.runtime_models.lease import Lease
 from oneleader.runtime.configuration.lease_terms import LeaseTerms
 from oneleader.runtime.persistence.storage import MemoryStorage
+from oneleader.runtime.protocol import notes
+from oneleader.runtime.protocol.notes import Release, decode_note
 from oneleader.runtime.replica.lease import machine
-from oneleader.runtime.replica.lease.layer import NOTES, LeaseLayer, LeaseOwner, LeaseWorld, Release
+from oneleader.runtime.replica.lease.layer import LeaseLayer, LeaseOwner, LeaseWorld
 from oneleader.runtime.simulation.loop import VirtualLoop
 
 pytestmark = pytest.mark.slow
@@ -143,7 +145,7 @@ class Run:
             self.take("configure", self.node, after.longest)
 
     def _send(self, to, text, payload):
-        if isinstance(note := NOTES.decode(text), Release):
+        if isinstance(note := decode_note(text), Release):
             self.take("release", note.session)
         self.packets.append((self.node, to, text, note))
 
@@ -199,8 +201,8 @@ class Run:
         index = -1 - min(int(self.random.expovariate(0.4)), len(self.packets) - 1)
         sender, self.node, text, note = self.packets[index] if self.random.random() < 0.2 else self.packets.pop(index)
         layer = self.layers[self.node]
-        layer.handle_note(sender, text)
-        if isinstance(note, machine.Ask) and note.token >= self.terms[self.node]:
+        layer.handle_note(sender, decode_note(text))
+        if isinstance(note, notes.Ask) and note.token >= self.terms[self.node]:
             self.terms[self.node] = note.token
             self.depose(layer)
             layer.send_with_grant(sender, note.letter, b"acknowledgement")
@@ -321,14 +323,14 @@ def plant_release_by_node(patch, original=machine.release):
     patch.setattr(machine, "release", release)
 
 
-def plant_grant_without_acknowledgement(patch, original=LeaseLayer._handle):
+def plant_grant_without_acknowledgement(patch, original=LeaseLayer.handle_note):
     def handle(layer, sender, note):
         original(layer, sender, note)
-        if isinstance(note, machine.Ask):
+        if isinstance(note, notes.Ask):
             layer._grantor = replace(layer._grantor, waiting=note)
             layer._grant_waiting()
 
-    patch.setattr(LeaseLayer, "_handle", handle)
+    patch.setattr(LeaseLayer, "handle_note", handle)
 
 
 def plant(target, name, replacement):
