@@ -281,8 +281,10 @@ class BaseElection(Election, _ElectionInterface[OutputsT], Generic[InputsT, Outp
     def __init__(self, config: ConfigSource = None, *, node: str | None = None) -> None:
         self._configure(config, node)
         super().__init__(self.settings, self.processes[self.settings.me.kind])
-        self.settings = self._settings
-        self._runner = self._create_runner()
+
+    def _build_runner(self, process: Process[Any, Any]) -> NodeRunner:
+        self.settings = self._settings  # These allow for the delays of a thread.
+        return self._create_runner()
 
     @cached_property
     def inputs(self) -> InputsT:

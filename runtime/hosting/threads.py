@@ -120,8 +120,8 @@ class Election:
     """
 
     def __init__(self, settings: Settings, process: Process[Any, Any]) -> None:
-        self._settings = settings = allow_for_threads(settings)
-        self._runner = NodeRunner(settings, process, stands_by=False)
+        self._settings = allow_for_threads(settings)
+        self._runner = self._build_runner(process)
         self._backoff = WorkBackoff()
         self._pid: int | None = None
         self._settled = threading.Event()
@@ -131,6 +131,9 @@ class Election:
         self._thread: threading.Thread | None = None
         self._is_closed = False
         self._threads_in_blocks: list[int] = []
+
+    def _build_runner(self, process: Process[Any, Any]) -> NodeRunner:
+        return NodeRunner(self._settings, process, stands_by=False)
 
     def start(self) -> None:
         """Start the node and wait until it is running. This raises the same exceptions as `open_node`."""
