@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 
 from oneleader.api.errors import CodeValidationError
@@ -125,27 +126,29 @@ def compute_optional_sections(
         world = simulate.build_world(protocol, options)
         simulation = run_campaign(protocol, emitted.files, world, seeds, run.labelled("simulation"))
     if COMPARISON in parts:
-        from oneleader.api.comparing import choose_default_nodes, compare
+        from oneleader.api.comparing import Question, choose_default_nodes, compare_sizes
         from oneleader.sizing.compare.proofs import collect_proofs
 
         sizes = [*dict.fromkeys((*nodes, *placed))] or choose_default_nodes(protocol)
         records = read_records(proved.claimed, protocol, sizes) if isinstance(proved, CertificateArchive) else {}
         proofs = collect_proofs(protocol, sizes, records, proved.trace if isinstance(proved, ProverViolation) else None)
-        comparison = compare(
-            protocol,
+        question = Question(
             nodes=nodes or None,
             zones=stated.zones,
             zone_availability=stated.zone_availability,
             zone_round_trips=stated.zone_round_trips,
             availability=stated.availability,
-            worlds=build_worlds(subject) if scope.follows_deployment() else None,
-            is_earlier=not scope.follows_deployment(),
             timers=subject.timers,
             given=split_given(given),
-            context=run,
-            proofs=proofs,
-            progress=run.labelled("comparison").report,
             floods=False,  # A reader repeats the comparison, and must get the same bounds.
+        )
+        comparison = compare_sizes(
+            protocol,
+            question,
+            replace(run, report=run.labelled("comparison").report),
+            proofs=proofs,
+            worlds=build_worlds(subject) if scope.follows_deployment() else None,
+            is_earlier=not scope.follows_deployment(),
         ).comparison
     mutants = run_mutation_testing(protocol, run) if MISTAKES in parts else None
     shared = tuple(

@@ -12,7 +12,7 @@ from functools import partial
 from click.exceptions import Exit
 
 from oneleader import format_install_command
-from oneleader.api.comparing import PROSE_COLUMNS, CompareResult, compare
+from oneleader.api.comparing import PROSE_COLUMNS, CompareResult, Question, compare_sizes
 from oneleader.cli.options.sizing import CompareOptions
 from oneleader.cli.output.console import (
     exit_on_error,
@@ -53,8 +53,7 @@ def run(request: CompareOptions) -> None:
             list_stages(request.verbose) as on_stage,
             open_announcer(request.progress) as announce,
         ):
-            result = compare(
-                protocol,
+            question = Question(
                 nodes=None if request.nodes is None else split_numbers(request.nodes),
                 zones=[split_numbers(text) for text in request.zones],
                 zone_availability=request.zone_availability,
@@ -75,9 +74,12 @@ def run(request: CompareOptions) -> None:
                 memory_bytes=parse_memory(request.memory) or None,
                 prove=request.prove,
                 cluster=request.on,
+            )
+            result = compare_sizes(
+                protocol,
+                question,
+                replace(context, on_stage=on_stage),
                 checkpoints=request.resume,
-                context=replace(context, on_stage=on_stage),
-                progress=context.report,
                 on_size=partial(_announce_size, announce, context),
                 on_preview=None if request.progress is False else partial(_announce_table, announce),
                 table_width=measure_terminal(sys.stdout),

@@ -7,6 +7,7 @@ from unittest.mock import Mock
 import pytest
 
 from oneleader import api
+from oneleader.api.comparing import Question, compare_sizes
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.fault_tolerance import engines
@@ -27,7 +28,7 @@ def compare(protocol, *, jobs=1, listens=True, **options):
     log = []
     listeners = {"on_size": lambda *_: None, "on_preview": lambda _: None} if listens else {}
     context = RunContext(jobs=jobs, on_stage=log.append)
-    document = api.compare(protocol, context=context, **listeners, **QUICK, **options).to_json()
+    document = compare_sizes(protocol, Question(**QUICK, **options), context, **listeners).to_json()
     names = [f"{stage.name} {stage.subject[:1]}".strip() for stage in log if stage.name not in ALWAYS]
     return json.loads(json.dumps(document), object_hook=lambda fields: fields | {"seconds": 0}), names
 
