@@ -361,12 +361,13 @@ def _report_unbounded(ranges: _Ranges) -> Iterator[Diagnostic]:
                     "a `nat` without a bound",
                     f"add a bound such as `{variable.name} <= 3` to the check",
                 )
-    for (_, name), parameter in () if named else find_nat_parameters(ranges.protocol).items():
-        if parameter.identity in ranges.grown:
-            named = True
-            problem = f"`{name}` can be any number, and this check does not bound it"
-            hint = f"add a bound such as `{name} <= 2` to the check"
-            yield Diagnostic("E0501", problem, parameter.span, "a `nat` without a bound", hint)
+    if not named:
+        for (_, name), parameter in find_nat_parameters(ranges.protocol).items():
+            if parameter.identity in ranges.grown:
+                named = True
+                problem = f"`{name}` can be any number, and this check does not bound it"
+                hint = f"add a bound such as `{name} <= 2` to the check"
+                yield Diagnostic("E0501", problem, parameter.span, "a `nat` without a bound", hint)
     if not named:
         for message in ranges.protocol.messages:
             yield Diagnostic("E0501", f"an argument of `{message.name}` can grow without limit", message.span, "here")

@@ -107,11 +107,12 @@ class _Replay:
                 likeliest = sorted(sides, key=lambda side: (side not in winners, -len(side)))
                 outcomes = [self._judge(number, likeliest, withheld, may_keep=result.answer is Answer.KEEPS)]
                 # A side counts as a winner even if it needs further inputs, or only keeps its leader.
-                for side in winners if len(sides) > 1 else ():
-                    if self._fail(number, side, withheld).has_leader and number:
-                        continue
-                    if not self._elects_quickly(number, side, withheld):
-                        outcomes.append(self._judge(number, [side], frozenset(), may_keep=True))
+                if len(sides) > 1:
+                    for side in winners:
+                        if self._fail(number, side, withheld).has_leader and number:
+                            continue
+                        if not self._elects_quickly(number, side, withheld):
+                            outcomes.append(self._judge(number, [side], frozenset(), may_keep=True))
                 yield from ((outcome, number == 0) for outcome in outcomes if outcome is not Outcome.ELECTED)
 
     def _has_state(self, number: int) -> bool:
@@ -147,9 +148,10 @@ class _Replay:
         ):
             return Outcome.ELECTED
         outcomes = {self._search(*case, withheld) for case in cases}
-        for side in sides if may_keep and number else ():
-            if self._judge(0, [side], withheld, may_keep=True) is Outcome.ELECTED:
-                outcomes.add(self._search(number, side, withheld, may_resume=True))
+        if may_keep and number:
+            for side in sides:
+                if self._judge(0, [side], withheld, may_keep=True) is Outcome.ELECTED:
+                    outcomes.add(self._search(number, side, withheld, may_resume=True))
         return next((outcome for outcome in BEST_FIRST if outcome in outcomes), Outcome.IMPOSSIBLE)
 
     def _fail(self, number: int, side: Side, withheld: frozenset[str]) -> Survivors:

@@ -192,23 +192,25 @@ def _list_assumptions(spec: Declarations) -> Iterator[Fact]:
     yield "faults", faults
     yield "fairness", sorted(settings.read_fairness(spec))
     yield "timed", timing
-    for drifts in (False, True) if timing else ():
-        assert timing is not None
-        active = [fault for fault in faults if fault.name == "drift" and drifts]
-        limits = {
-            f"{kind}.{name}": settings.count_ticks(timer, timing, settings.can_happen("drift", kind, active))
-            for kind, timers in spec.timers.items()
-            for name, timer in timers.items()
-            if name not in timing.free
-        }
-        pausing = [
-            kind for kind in spec.kinds if any(item.name == "pause" and item.kind in (None, kind) for item in faults)
-        ]
-        pauses = dict.fromkeys(pausing, settings.round_up(timing.pause, timing))
-        yield (
-            f"timed, in ticks, with{'' if drifts else 'out'} drift",
-            (limits, settings.round_up(timing.delay, timing), pauses),
-        )
+    if timing:
+        for drifts in (False, True):
+            active = [fault for fault in faults if fault.name == "drift" and drifts]
+            limits = {
+                f"{kind}.{name}": settings.count_ticks(timer, timing, settings.can_happen("drift", kind, active))
+                for kind, timers in spec.timers.items()
+                for name, timer in timers.items()
+                if name not in timing.free
+            }
+            pausing = [
+                kind
+                for kind in spec.kinds
+                if any(item.name == "pause" and item.kind in (None, kind) for item in faults)
+            ]
+            pauses = dict.fromkeys(pausing, settings.round_up(timing.pause, timing))
+            yield (
+                f"timed, in ticks, with{'' if drifts else 'out'} drift",
+                (limits, settings.round_up(timing.delay, timing), pauses),
+            )
 
 
 # The typed form ------------------------------------------------------------------------------------------------------

@@ -228,8 +228,9 @@ def _iter_candidates(
         expected = progress.local.evaluate_event(progress.state, (letter.sender, letter.message))
         if isinstance(expected, ExpectedResult):
             yield None, expected, letter
-    for numbers in _guess_arguments(replay, progress) if find_nat_parameters(replay.model.protocol) else ():
-        yield from ((None, expected, None) for expected in progress.local.iter_local_steps(progress.state, numbers))
+    if find_nat_parameters(replay.model.protocol):
+        for numbers in _guess_arguments(replay, progress):
+            yield from ((None, expected, None) for expected in progress.local.iter_local_steps(progress.state, numbers))
 
 
 def _guess_arguments(replay: ClusterReplay, progress: Progress) -> Iterator[list[int]]:
@@ -248,10 +249,11 @@ def _guess_arguments(replay: ClusterReplay, progress: Progress) -> Iterator[list
 def _iter_deliverable(replay: ClusterReplay, progress: Progress) -> Iterator[SentMessage]:
     """Yield the messages that the network may deliver to a process now, from the oldest."""
     network, recorded = replay.model.network, LetterSet()
-    for run in () if network.duplication else progress.history.runs:
-        for line in run.iter_steps():
-            if line.sender is not None and line.letter is not None:
-                recorded.add((line.sender, line.letter))
+    if not network.duplication:
+        for run in progress.history.runs:
+            for line in run.iter_steps():
+                if line.sender is not None and line.letter is not None:
+                    recorded.add((line.sender, line.letter))
     for letter in replay.iter_letters_to(progress, newest_first=False):
         key = letter.sender, letter.number
         last, _ = progress.last_from.get(letter.sender, (-1, progress.run))

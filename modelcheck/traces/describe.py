@@ -279,8 +279,9 @@ def start_scene(trace: Trace) -> StepDescription:
     if not trace.is_initial:
         described += _describe_environment(model, trace.start)
     by_sender: dict[Name, list[Packet]] = {}
-    for packet in take_initial_step(model).sent if trace.is_initial else ():
-        by_sender.setdefault(packet.sender, []).append(packet)
+    if trace.is_initial:
+        for packet in take_initial_step(model).sent:
+            by_sender.setdefault(packet.sender, []).append(packet)
     sends = [
         f"{sender} {sent}" for sender, packets in by_sender.items() for sent in describe_sends(model, tuple(packets))
     ]

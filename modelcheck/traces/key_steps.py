@@ -101,13 +101,14 @@ def _find_transient_writes(trace: Trace, sliced: Slice, senders: Mapping[int, in
     transient: dict[int, set[Location]] = defaultdict(set)
     for number, step in sliced.steps.items():
         origins[number] = origins.get(senders.get(number, 0), number)
-        for location in step.writes - sliced.criterion if number < len(states) else ():
-            earlier = writers[origins[number], location]
-            earlier.append(number)
-            was, now = (_get_value(model, states[at], location) for at in (earlier[0] - 1, number))
-            if len(earlier) > 1 and was == now:
-                for writer in writers.pop((origins[number], location)):
-                    transient[writer].add(location)
+        if number < len(states):
+            for location in step.writes - sliced.criterion:
+                earlier = writers[origins[number], location]
+                earlier.append(number)
+                was, now = (_get_value(model, states[at], location) for at in (earlier[0] - 1, number))
+                if len(earlier) > 1 and was == now:
+                    for writer in writers.pop((origins[number], location)):
+                        transient[writer].add(location)
     return transient
 
 
@@ -188,4 +189,4 @@ def _fold_repetitions(steps: Iterable[KeyStep]) -> list[KeyStep]:
 def _describe_repetitions(numbers: Sequence[int]) -> str:
     if len(numbers) > MAX_REPEATS_NAMED:
         return f" (likewise {len(numbers)} times from step {numbers[0]} on)"
-    return f" (likewise in step{'s' * (len(numbers) > 1)} {', '.join(map(str, numbers))})" if numbers else ""
+    return f" (likewise in step{'s' if len(numbers) > 1 else ''} {', '.join(map(str, numbers))})" if numbers else ""

@@ -118,8 +118,9 @@ def run_find(plan: CheckPlan, text: str, run: RunContext, on_remark: Callable[[s
             searches = search_models(goal, models, options.with_run(compiling), on_remark)
         except EngineUnavailableError as problem:
             raise InputError(str(problem)) from None
-        for group in by_check if any(search.trace is None for search in searches) else ():
-            request_constants_check(group, compiling)
+        if any(search.trace is None for search in searches):
+            for group in by_check:
+                request_constants_check(group, compiling)
     return FindResult(goal, searches)
 
 

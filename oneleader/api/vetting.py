@@ -158,7 +158,9 @@ def _refuse(
     deployed: Sequence[tuple[int, ...]],
 ) -> Vetting:
     options, protocol = plan.options, plan.protocol
-    added = ["restarts"] * (options.faults is not None) + ["lost messages"] * (options.network is not None)
+    added = [
+        name for name, own in (("restarts", options.faults), ("lost messages", options.network)) if own is not None
+    ]
     # The spec may also be violated without the added faults, so they are not named as the cause.
     scope = f"; this check added {join_words(added)}, because real nodes have them" if added else ""
     advice = (

@@ -308,9 +308,10 @@ def _describe_outages(evidence: Evidence) -> Iterator[Statement]:
             longest = state("outage.without_stalls", longest=longest)
         if given_up := count_given_up(evidence.timely).get(figures.claim.name):
             longest = state("outage.given_up", longest=longest, runs=given_up)
-        for other in () if number else list_slower_goals(evidence.timely):
-            slower = format_time(other.times.longest)
-            longest = state("outage.slower_goal", longest=longest, name=other.claim.name, slower=slower)
+        if not number:
+            for other in list_slower_goals(evidence.timely):
+                slower = format_time(other.times.longest)
+                longest = state("outage.slower_goal", longest=longest, name=other.claim.name, slower=slower)
         typical = "outage.failover" if figures.failovers else "outage.recovery"
         if figures.node_failover and not number and evidence.has_guarantee(Guarantee.EXCLUSIVE):
             typical, longest = "outage.again", state("outage.see_failover", longest=longest)

@@ -43,16 +43,17 @@ def evaluate_crashes(
     }
     results: dict[Cluster, Tolerance] = {}
     is_too_large = False
-    for cluster in subject.list_clusters() if evidence.protocol.leader is not None else ():
-        if cluster in compared:
-            results[cluster] = compared[cluster]
-        elif (cluster.given or not subject.has_constants) and max(cluster.counts) <= largest:
-            run.report(f"size {max(cluster.counts)}: counting the crashes that are tolerated")
-            is_too_large = is_too_large or any(smaller.tested_states for smaller in results.values())
-            with suppress(SpecError):  # The bounds of the first check may not suit this size.
-                results[cluster], is_too_large = _evaluate_cluster(
-                    evidence, row, cluster, excuses, run, is_too_large=is_too_large
-                )
+    if evidence.protocol.leader is not None:
+        for cluster in subject.list_clusters():
+            if cluster in compared:
+                results[cluster] = compared[cluster]
+            elif (cluster.given or not subject.has_constants) and max(cluster.counts) <= largest:
+                run.report(f"size {max(cluster.counts)}: counting the crashes that are tolerated")
+                is_too_large = is_too_large or any(smaller.tested_states for smaller in results.values())
+                with suppress(SpecError):  # The bounds of the first check may not suit this size.
+                    results[cluster], is_too_large = _evaluate_cluster(
+                        evidence, row, cluster, excuses, run, is_too_large=is_too_large
+                    )
     return results
 
 

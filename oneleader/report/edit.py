@@ -166,8 +166,9 @@ def _describe_inherited(protocol: Protocol, changes: ChangesSection) -> Iterator
         yield state(REWRITTEN, names=quote_names(rewritten))
     users: dict[str, list[str]] = {}
     for name, causes in changed.items():
-        for cause in () if name in rewritten else causes:
-            users.setdefault(cause, []).append(name)
+        if name not in rewritten:
+            for cause in causes:
+                users.setdefault(cause, []).append(name)
     for cause, names in users.items():
         yield state(REDEFINED, definition=cause, names=quote_names(names))
     if removed := [title for title in titles if title not in new]:

@@ -46,11 +46,12 @@ def _list_proved_cells(evidence: Evidence) -> Iterator[Cell]:
         for name in filter(known.__contains__, proof.properties):
             yield from (Cell(name, size, Mark.PROVED, excluded) for size in proof.sizes)
     needs = {name: (describe_needs(own),) for name, own in collect_needs((), evidence.timely).items()}
-    for recovery in () if evidence.contradicted else evidence.recovery:
-        goal, inputs = split_goal(recovery.goal)
-        if goal in known:
-            conditions = needs.get(goal) or tuple(filter(None, [describe_inputs(inputs).lstrip(", ")]))
-            yield Cell(goal, expand_size(protocol, recovery.size), Mark.PROVED, conditions)
+    if not evidence.contradicted:
+        for recovery in evidence.recovery:
+            goal, inputs = split_goal(recovery.goal)
+            if goal in known:
+                conditions = needs.get(goal) or tuple(filter(None, [describe_inputs(inputs).lstrip(", ")]))
+                yield Cell(goal, expand_size(protocol, recovery.size), Mark.PROVED, conditions)
 
 
 def _list_violated_cells(evidence: Evidence) -> Iterator[Cell]:

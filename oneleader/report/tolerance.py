@@ -124,8 +124,11 @@ def _describe_crashes(protocol: Protocol, columns: Sequence[Tolerance | None], b
         if (unaided := [result and result.without_inputs() for result in results]) != list(results):
             yield count_crashes(state(f"tolerance.crashes_without_inputs{suffix}", **values), unaided)
 
-    for kind in protocol.kinds if len(protocol.kinds) > 1 else ():
-        yield from describe([result and result.restrict(kind.name) for result in columns], "_of_kind", name=kind.name)
+    if len(protocol.kinds) > 1:
+        for kind in protocol.kinds:
+            yield from describe(
+                [result and result.restrict(kind.name) for result in columns], "_of_kind", name=kind.name
+            )
     yield from describe(columns, "")
 
 
@@ -213,9 +216,10 @@ def _describe_quorums(columns: Sequence[_Quorums | None]) -> Iterator[ToleranceR
         "spare": lambda quorums: str(quorums.spare),
         "splits": describe_splits,
     }
-    for name, describe in figures.items() if any(columns) else ():
-        cells = tuple(state("tolerance.unknown") if quorums is None else describe(quorums) for quorums in columns)
-        yield ToleranceRow(title=state(f"tolerance.{name}"), cells=cells)
+    if any(columns):
+        for name, describe in figures.items():
+            cells = tuple(state("tolerance.unknown") if quorums is None else describe(quorums) for quorums in columns)
+            yield ToleranceRow(title=state(f"tolerance.{name}"), cells=cells)
 
 
 # Results -------------------------------------------------------------------------------------------------------------

@@ -313,11 +313,13 @@ def _adopt_weaker_figures(stored: list[Any], computed: list[Any], *, overlooks_l
 
 def _list_omitted_conditions(computed: Report, wording: Wording) -> Iterator[str]:
     """Yield a problem for each property that needs an input, if the report's wording has no way to say so."""
-    for row in computed.properties if NEEDS_INPUTS not in wording.phrases else ():
-        remarks = row.remark.values.get("items", (row.remark,)) if isinstance(row.remark, Statement) else ()
-        for remark in remarks if isinstance(remarks, tuple) else ():
-            if isinstance(remark, Statement) and remark.kind == NEEDS_INPUTS:
-                yield f"{OMITTED_CONDITION} `{row.name}` holds {load_wording().format(remark)}"
+    if NEEDS_INPUTS not in wording.phrases:
+        for row in computed.properties:
+            remarks = row.remark.values.get("items", (row.remark,)) if isinstance(row.remark, Statement) else ()
+            if isinstance(remarks, tuple):
+                for remark in remarks:
+                    if isinstance(remark, Statement) and remark.kind == NEEDS_INPUTS:
+                        yield f"{OMITTED_CONDITION} `{row.name}` holds {load_wording().format(remark)}"
 
 
 def _list_unexplained_sections(stored: Report, computed: Report) -> Iterator[str]:

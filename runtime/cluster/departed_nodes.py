@@ -28,9 +28,10 @@ async def watch_departed(settings: Settings, transport: TcpTransport, book: Addr
 
     try:
         while True:
-            for target in () if removals.is_removed else _iter_founder_addresses(settings, book, removals):
-                if target not in calls or calls[target].done():
-                    calls[target] = asyncio.create_task(call(*target))
+            if not removals.is_removed:
+                for target in _iter_founder_addresses(settings, book, removals):
+                    if target not in calls or calls[target].done():
+                        calls[target] = asyncio.create_task(call(*target))
             removed = removals.list_refused()
             await asyncio.sleep(CALL_INTERVAL_SECONDS)
             # The command that removed a node may have been interrupted.

@@ -29,9 +29,10 @@ def split_old_constants(
     old_values: GivenValues = {}
     for text, member in sorted(members.items(), key=lambda entry: entry[1]):
         predecessor = kinds[member.kind].predecessor
-        for constant in () if predecessor is None else predecessor.constants:
-            if text in tables.get(constant, {}):
-                old_values.setdefault(constant, {})[member] = tables[constant][text]
+        if predecessor is not None:
+            for constant in predecessor.constants:
+                if text in tables.get(constant, {}):
+                    old_values.setdefault(constant, {})[member] = tables[constant][text]
     dropped = old_values.keys() - {constant for process in kinds.values() for constant in process.given}
     return {name: table for name, table in tables.items() if name not in dropped}, dict(sorted(old_values.items()))
 

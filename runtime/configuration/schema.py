@@ -173,9 +173,10 @@ def _refuse_misplaced_keys(document: Mapping[str, Any]) -> None:
                 return table != "tls" and key in (members or ())
 
     for name, table in tables.items():
-        for key, value in table.items() if isinstance(table, Mapping) else ():
-            if key in KEYS and key not in document and key != "node" and not can_belong(name, key, value):
-                raise ConfigError(f"{name}.{key}: `{key}` is a top-level key; move it above the first [table]")
+        if isinstance(table, Mapping):
+            for key, value in table.items():
+                if key in KEYS and key not in document and key != "node" and not can_belong(name, key, value):
+                    raise ConfigError(f"{name}.{key}: `{key}` is a top-level key; move it above the first [table]")
 
 
 def expand_node_name(config: Config) -> Config:

@@ -362,7 +362,7 @@ def _name_in(cluster: str) -> str:
 
 
 def _format_sizes(sizes: Sizes) -> str:
-    return _quote(", ".join(f"{size} {kind}{'s' * (size != 1)}" for kind, size in sizes))[1:-1]
+    return _quote(", ".join(f"{size} {kind}{'' if size == 1 else 's'}" for kind, size in sizes))[1:-1]
 
 
 def _describe_other_cluster(other: str, cluster: str, me: Name, own_cluster: str) -> str:

@@ -146,7 +146,9 @@ def has_rounded_durations(prepared: Model) -> bool:
 def describe_free_timers(model: Model) -> tuple[str, ...]:
     """Return a line of a verdict for each timer that the spec declares `free`, because this model does not."""
     timing = model.protocol.timing
-    return tuple(f"the `free` timer `{name}` follows its declared duration" for name in (timing.free if timing else ()))
+    if not timing:
+        return ()
+    return tuple(f"the `free` timer `{name}` follows its declared duration" for name in timing.free)
 
 
 def _reject_tick_counts(protocol: Protocol, claim: Property) -> None:

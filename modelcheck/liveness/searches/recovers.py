@@ -385,10 +385,12 @@ def _find_shallow_dead_end(task: LivenessTask[RecoversResult], compiled: Compile
     """Look for a run to a dead end that is known only as a combination of local states."""
     with suppress(MemoryError), open_graph(compiled, task.remaining_limits()) as reached:
         try:
-            for pause in RUN_SEARCH_STAGES if may_lose_old_messages(task.model) else ():
-                reached.add_reachable_states(pause)
-                if (attempt := _search_without(task, reached, inputs | {OLD_MESSAGES}, has_runs=True)).holds is False:
-                    return attempt
+            if may_lose_old_messages(task.model):
+                for pause in RUN_SEARCH_STAGES:
+                    reached.add_reachable_states(pause)
+                    attempt = _search_without(task, reached, inputs | {OLD_MESSAGES}, has_runs=True)
+                    if attempt.holds is False:
+                        return attempt
         except SearchStoppedError as stop:
             if stop.status is Status.CANCELLED:
                 raise

@@ -290,14 +290,15 @@ class Cluster:
     def _iter_requests(self) -> Iterable[tuple[str, list[int]]]:
         model = self.model
         for kind, names in zip(model.protocol.kinds, model.names, strict=True):
-            for event in model.spontaneous[kind.name] if names else ():
-                if isinstance(event, ir.OnInput):
-                    for arguments in reference.enumerate_arguments(model, event):
-                        steps = (Step(StepKind.INPUT, name, event.name, arguments) for name in names)
-                        yield event.name, list(map(self.number_event, steps))
-                else:  # Another type of process may have an input with this name.
-                    steps = (Step(StepKind.ACTION, name, event.name) for name in names)
-                    yield f"action {event.name}", list(map(self.number_event, steps))
+            if names:
+                for event in model.spontaneous[kind.name]:
+                    if isinstance(event, ir.OnInput):
+                        for arguments in reference.enumerate_arguments(model, event):
+                            steps = (Step(StepKind.INPUT, name, event.name, arguments) for name in names)
+                            yield event.name, list(map(self.number_event, steps))
+                    else:  # Another type of process may have an input with this name.
+                        steps = (Step(StepKind.ACTION, name, event.name) for name in names)
+                        yield f"action {event.name}", list(map(self.number_event, steps))
 
     def _is_action(self, calls: list[list[int]]) -> bool:
         return self.steps[calls[0][0]].kind is StepKind.ACTION

@@ -120,22 +120,27 @@ def find_late_run(trials: Trials, trace: Trace, faults: LastingFaults) -> tuple[
     """
     claim, start = trials.claim, read_state(trials.cluster, trace.states[-1])
     assert claim.within is not None
-    for kind in list_trials(faults) if trials.is_covered(start, faults) else ():
-        begun = (Outage.begin(trials, start, faults, trial) for trial in kind)
-        outages = list(filter(None, begun))
-        if late := list(filter(_is_late, outages)):
-            outage, limit = late[0], show_duration(claim.within)
-            if reveals_stall(outage):
-                latest, took, aftermath = None, "may never reach its goal", describe_future(trials, outage.run, faults)
-            else:
-                latest = outage.milliseconds
-                took, aftermath = f"takes {show_duration(latest)}", describe_timeouts(outage, faults)
-            share = f"{len(late)} of {len(outages)} {kind[0].plural}"
-            timing = f"if {trials.cluster.model.pace.describe()}"
-            clause = f"{timing}, {share} that begin after the last step take more than {limit}"
-            text = quote(trials.cluster.model.protocol, claim.expression)
-            violation = Violation(claim.name, text, (clause,), f"{claim.name} {took}", faults, is_stall=True)
-            return latest, replace(violation, aftermath=tuple(aftermath))
+    if trials.is_covered(start, faults):
+        for kind in list_trials(faults):
+            begun = (Outage.begin(trials, start, faults, trial) for trial in kind)
+            outages = list(filter(None, begun))
+            if late := list(filter(_is_late, outages)):
+                outage, limit = late[0], show_duration(claim.within)
+                if reveals_stall(outage):
+                    latest, took, aftermath = (
+                        None,
+                        "may never reach its goal",
+                        describe_future(trials, outage.run, faults),
+                    )
+                else:
+                    latest = outage.milliseconds
+                    took, aftermath = f"takes {show_duration(latest)}", describe_timeouts(outage, faults)
+                share = f"{len(late)} of {len(outages)} {kind[0].plural}"
+                timing = f"if {trials.cluster.model.pace.describe()}"
+                clause = f"{timing}, {share} that begin after the last step take more than {limit}"
+                text = quote(trials.cluster.model.protocol, claim.expression)
+                violation = Violation(claim.name, text, (clause,), f"{claim.name} {took}", faults, is_stall=True)
+                return latest, replace(violation, aftermath=tuple(aftermath))
     return None
 
 

@@ -70,14 +70,15 @@ def try_restarts(
             if not _stays_undisturbed(trials, settled, bit, experiment):
                 continue
             others = _list_outsiders(trials, settled.locals, holder, bit)
-            for seed in range(first, first + BATCH) if others else ():
-                check_stop()
-                if seed >= MIN_RUNS and cluster.cost > max_cost:
-                    return None, given_up
-                run, other = settled.fork(Random(seed)), others[seed % len(others)]
-                outcome = experiment.return_follower(run, holder, other, has_quorum=True)
-                if isinstance(outcome, Deposal) and _stays_undisturbed(trials, outcome.before, bit, experiment):
-                    return _describe(trials, outcome), given_up
+            if others:
+                for seed in range(first, first + BATCH):
+                    check_stop()
+                    if seed >= MIN_RUNS and cluster.cost > max_cost:
+                        return None, given_up
+                    run, other = settled.fork(Random(seed)), others[seed % len(others)]
+                    outcome = experiment.return_follower(run, holder, other, has_quorum=True)
+                    if isinstance(outcome, Deposal) and _stays_undisturbed(trials, outcome.before, bit, experiment):
+                        return _describe(trials, outcome), given_up
         except UndecidedRunError:
             given_up += 1
         if cluster.cost > max_cost:

@@ -48,7 +48,7 @@ def list_assumptions(proof: Proof, failure: ProofFailure | None) -> Iterator[Fac
         faults, clocks = failure.trace.model.faults, failure.trace.model.protocol.clocks
     own = proof.original.network
     is_worse = includes_own_network(proof.original, replace(proof.assumptions, network=proof.claimed_network))
-    includes_own = f", which includes the spec's network ({describe_network(own)})" * is_worse
+    includes_own = f", which includes the spec's network ({describe_network(own)})" if is_worse else ""
     is_limited = is_worse and proof.recovery and not own.reordering  # A schedule may overtake older messages.
     if is_limited:
         includes_own += " for safety, but not for recovery"
@@ -63,10 +63,11 @@ def list_assumptions(proof: Proof, failure: ProofFailure | None) -> Iterator[Fac
         yield Fact(PARTITIONS, "safety also covers partitions", beside_claims="")
     common = describe_time(clocks, faults)
     yield from map(state_timing, common)
-    for part in () if failure is not None and failure.is_real and not proof.proved else proof.restricted:
-        timing = describe_time(part.setting(None).protocol.clocks, part.assumptions.left)
-        scope = describe_restriction(part).strip(" ()")
-        yield from (state_timing(sentence, scope) for sentence in timing if sentence not in common)
+    if failure is None or not failure.is_real or proof.proved:
+        for part in proof.restricted:
+            timing = describe_time(part.setting(None).protocol.clocks, part.assumptions.left)
+            scope = describe_restriction(part).strip(" ()")
+            yield from (state_timing(sentence, scope) for sentence in timing if sentence not in common)
 
 
 def summarize_proof_faults(proof: Proof) -> str:

@@ -17,8 +17,9 @@ from oneleader.spec.typechecking.overrides import check_from
 def parse_cluster_sizes(spec: Path, protocol: Protocol, within: str | None) -> tuple[int, ...]:
     """Return the number of processes of each type, from `--within` or by default from the spec's first check."""
     row = parse_cluster_row(spec, protocol, within)
-    for part in () if within is None else format_restrictions(protocol, row):
-        print_note(f"warning: `{part}` is ignored, because this command takes only the sizes from --within")
+    if within is not None:
+        for part in format_restrictions(protocol, row):
+            print_note(f"warning: `{part}` is ignored, because this command takes only the sizes from --within")
     return row.sizes[0]
 
 

@@ -27,15 +27,17 @@ def list_corrections(stored: Report, computed: Report, found: Evidence) -> Itera
     if NO_LEADER in cells and starts_with_leader(found.protocol):
         crashes = _count_crashes(computed)
         yield f"it overlooks the leader that leads from the start, so its fault tolerance is too low{crashes}"
-    for claim in dict.fromkeys(excuse.claim for excuse in list_excuses(found.protocol)) if cells else ():
-        yield f"its fault tolerance counts the states in which `{claim}` asks for no leader, so it may be too low"
+    if cells:
+        for claim in dict.fromkeys(excuse.claim for excuse in list_excuses(found.protocol)):
+            yield f"its fault tolerance counts the states in which `{claim}` asks for no leader, so it may be too low"
 
 
 def _count_crashes(report: Report) -> str:
     wording, tolerance = load_wording(), report.tolerance
-    for row in tolerance.rows if tolerance else ():
-        if tolerance and isinstance(row.title, Statement) and row.title.kind == "tolerance.crashes":
-            pairs = zip(row.cells, tolerance.columns, strict=True)
-            figures = (f"{wording.format(cell)} for {wording.format(column)}" for cell, column in pairs)
-            return f" (crashes tolerated: {', '.join(figures)})"
+    if tolerance:
+        for row in tolerance.rows:
+            if isinstance(row.title, Statement) and row.title.kind == "tolerance.crashes":
+                pairs = zip(row.cells, tolerance.columns, strict=True)
+                figures = (f"{wording.format(cell)} for {wording.format(column)}" for cell, column in pairs)
+                return f" (crashes tolerated: {', '.join(figures)})"
     return ""

@@ -61,18 +61,19 @@ def add_safety(
     choice = EngineOptions(reduced_after=CHECK_THRESHOLD_STATES, over_approximates=floods)
     reducing = replace(options, choice=choice, checkpoint_directory=None)
     other_restrictions = format_restrictions(protocol, replace(row, bounds=(), channel=None))
-    for lower in _list_rising_rows(protocol, row) if widest.steps is None else ():
-        searches = _search(safety_only, lower, reducing, must_finish=True)
-        if searches[-1].outcome is None and lower != row:
-            continue  # The initial state exceeds these bounds.
-        if searches[-1].answer is Answer.UNKNOWN:
-            break
-        if searches[-1].answer is Answer.VIOLATED:
-            return _report_violation(summary, searches[-1])
-        described = ", ".join((describe_bounds(searches[0].model), *other_restrictions))
-        summary = replace(summary, safety=SafetyScope("" if lower == row else described))
-        if summary.safety == widest:
-            break
+    if widest.steps is None:
+        for lower in _list_rising_rows(protocol, row):
+            searches = _search(safety_only, lower, reducing, must_finish=True)
+            if searches[-1].outcome is None and lower != row:
+                continue  # The initial state exceeds these bounds.
+            if searches[-1].answer is Answer.UNKNOWN:
+                break
+            if searches[-1].answer is Answer.VIOLATED:
+                return _report_violation(summary, searches[-1])
+            described = ", ".join((describe_bounds(searches[0].model), *other_restrictions))
+            summary = replace(summary, safety=SafetyScope("" if lower == row else described))
+            if summary.safety == widest:
+                break
     if summary.safety is not None:
         return summary
     return _check_short_runs(summary, safety_only, row, reducing)

@@ -86,9 +86,12 @@ def list_tolerance_rows(comparison: Comparison) -> Iterator[Row]:
             lambda column: format_crashes(column.size.tolerance.largest, column.size.tolerance.is_exact),
             *tolerance,
         )
-    for kind in kinds if len(kinds) > 1 else ():
-        title = kind.name if kind.name in find_singleton_kinds(comparison.protocol) else f"{kind.name}s that can fail"
-        yield from list_rows(title, partial(_count_crashes, kind.name), *tolerance)
+    if len(kinds) > 1:
+        for kind in kinds:
+            title = (
+                kind.name if kind.name in find_singleton_kinds(comparison.protocol) else f"{kind.name}s that can fail"
+            )
+            yield from list_rows(title, partial(_count_crashes, kind.name), *tolerance)
     if comparison.placements:
         yield from list_rows("survives any zone loss", partial(_judge_zones, _describe_loss), *tolerance)
         yield from list_rows("  or isolation", partial(_judge_zones, _describe_isolation), *tolerance)

@@ -143,8 +143,9 @@ class ReplicaCluster(TrialCluster):
         )
         self.processes = {name: member.process for name, member in cluster.members.items()}
         self._draws: dict[Name, list[tuple[float, float]]] = {}
-        for sender, receiver in permutations(cluster.members, 2) if world.distances else ():
-            cluster.network.links[sender, receiver] = self._build_link(world.get_distance(sender, receiver))
+        if world.distances:
+            for sender, receiver in permutations(cluster.members, 2):
+                cluster.network.links[sender, receiver] = self._build_link(world.get_distance(sender, receiver))
         for member in cluster.members.values():
             member.loop.timers_last = True  # as in a node: see runtime/transport/connection.py
 

@@ -188,12 +188,13 @@ def connect_to_node(state: Path) -> socket.socket:
     with contextlib.suppress(FileNotFoundError, msgspec.DecodeError):
         contact = msgspec.json.decode(path.read_bytes(), type=Contact)
         users = path.stat().st_uid, os.geteuid()  # A network volume may give all files one owner.
-        for connection in _iter_connections(contact, path) if contact.directory == path.parent.stat().st_ino else ():
-            with contextlib.suppress(OSError), connection:
-                # Anyone can take the address of a node that was killed.
-                if is_trusted(connection, *users) and (IS_LINUX or Path(contact.address).lstat().st_uid in users):
-                    connection.sendall(f"{contact.secret}\n".encode())
-                    return connection.dup()
+        if contact.directory == path.parent.stat().st_ino:
+            for connection in _iter_connections(contact, path):
+                with contextlib.suppress(OSError), connection:
+                    # Anyone can take the address of a node that was killed.
+                    if is_trusted(connection, *users) and (IS_LINUX or Path(contact.address).lstat().st_uid in users):
+                        connection.sendall(f"{contact.secret}\n".encode())
+                        return connection.dup()
     raise OSError(errno.ENOENT, "no node answers. If it runs in a container, run this command there too")
 
 

@@ -195,26 +195,24 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
             for result in chain(_check_counting_lemma(*inner), _check_reduced(*inner)):
                 checked.append(result)
                 notify(result)
-        for group, size in claimed.sizes if is_about(specs.original, spec) else ():
-            checked.append(check_size(folder, group, size, specs.with_invariant, claimed.manifest, solving))
-            if not wrong and size.size in group.claims.proved and not checked[-1].wrong and not checked[-1].open:
-                base = rebuild_base(specs.original, read_rewriting(claimed, specs.original))
-                setting = group.setting(specs.with_invariant, size.size)
-                is_main = size.size == (ANY if ANY in group.claims.proved else group.claims.proved[0])
-                skips = check_size_encoding(setting, base, specs.with_invariant, is_main=is_main)
-                checked[-1] = replace(checked[-1], skips=frozenset(skips))
-            notify(checked[-1])
+        if is_about(specs.original, spec):
+            for group, size in claimed.sizes:
+                checked.append(check_size(folder, group, size, specs.with_invariant, claimed.manifest, solving))
+                if not wrong and size.size in group.claims.proved and not checked[-1].wrong and not checked[-1].open:
+                    base = rebuild_base(specs.original, read_rewriting(claimed, specs.original))
+                    setting = group.setting(specs.with_invariant, size.size)
+                    is_main = size.size == (ANY if ANY in group.claims.proved else group.claims.proved[0])
+                    skips = check_size_encoding(setting, base, specs.with_invariant, is_main=is_main)
+                    checked[-1] = replace(checked[-1], skips=frozenset(skips))
+                notify(checked[-1])
         has_recovery = claimed.manifest.recovery or any(path.startswith(RECOVERY) for path in claimed.manifest.files)
         if has_recovery and is_about(specs.original, spec):
             checked.append(check_recovery(folder, claimed, specs.with_invariant, solving))
             notify(checked[-1])
-        for result in (
-            check_guarantees(folder, claimed.manifest, specs.original, solving)
-            if is_about(specs.original, spec)
-            else ()
-        ):
-            checked.append(result)
-            notify(result)
+        if is_about(specs.original, spec):
+            for result in check_guarantees(folder, claimed.manifest, specs.original, solving):
+                checked.append(result)
+                notify(result)
     wrong += [problem for result in checked for problem in result.wrong]
     if specs.with_invariant is not None:
         wrong += verify_size_descriptions(claimed, specs.with_invariant)
@@ -349,7 +347,8 @@ def _describe_assumptions(claimed: CertificateContents, whole: Protocol | None) 
     faults = describe_faults(claimed.faults, timed=whole is not None and whole.timed)
     description = f"network: {describe_network(claimed.network)}; faults: {faults}"
     is_other = whole is not None and (claimed.network, claimed.faults) != (whole.network, whole.faults)
-    description += " (NOT the spec's own assumptions)" * is_other
+    if is_other:
+        description += " (NOT the spec's own assumptions)"
     return "; ".join((description, *(f"assume {line}" for line in claimed.manifest.assume)))
 
 

@@ -134,7 +134,7 @@ class _Rewriter:
         name, number = self._choose_name(stem), self._find_member(counter).span.line
         line = self._protocol.source.line(number)
         indent = line[: len(line) - len(line.lstrip())]
-        self._edits[Span(number, 1, number, 1)] = f"{indent}{'durable ' * is_durable}{name}: bool = false\n"
+        self._edits[Span(number, 1, number, 1)] = f"{indent}{'durable ' if is_durable else ''}{name}: bool = false\n"
         return name
 
     def _rewrite_countdown(self, counter: VoteCounter, countdown: Countdown) -> None:
@@ -198,7 +198,7 @@ class _Rewriter:
         lines = [f"{variable} := {variable} + {{{sender}}}"]
         declared = self._protocol.kind(counter.kind).variable(variable).type
         if self._is_lemma:
-            is_new = f"{sender} not in {variable}" + " + {self}" * (counter in self._without_self)
+            is_new = f"{sender} not in {variable}" + (" + {self}" if counter in self._without_self else "")
             premise = f"({counter.phase.text}) implies " if counter.phase else ""
             lines.insert(
                 0, f"assert {premise}{is_new}" + (f" and {self._started[counter]}" if counter.countdown else "")
@@ -257,7 +257,7 @@ class _Rewriter:
     def _insert_first(self, start: Span, text: str, *, has_others: bool) -> None:
         """Insert an argument or a parameter after the first parenthesis that follows `start`."""
         column = self._protocol.source.line(start.line).index("(", start.column - 1) + 2
-        self._edits[Span(start.line, column, start.line, column)] = text + ", " * has_others
+        self._edits[Span(start.line, column, start.line, column)] = f"{text}, " if has_others else text
 
     def _ignore(self, counter: VoteCounter) -> None:
         """Let an input decide the tests of a counter, except in its phase."""
@@ -303,18 +303,20 @@ class _Rewriter:
             is_claim = is_unused or isinstance(item, _CLAIM_ITEMS)
             if isinstance(item, syntax.RefinesItem) or (self._is_lemma and is_claim):
                 self._edits[Span(item.span.line, 1, end - 1, len(source.line(end - 1)) + 1)] = ""
-        for statement in walk_nodes(self._items) if self._is_lemma else ():
-            if isinstance(statement, syntax.AssertStatement | syntax.UnreachableStatement):
-                self._edits[statement.span] = "pass"
+        if self._is_lemma:
+            for statement in walk_nodes(self._items):
+                if isinstance(statement, syntax.AssertStatement | syntax.UnreachableStatement):
+                    self._edits[statement.span] = "pass"
 
 
 def _iter_preceding(body: tuple[ir.Statement, ...], target: ir.Statement) -> Iterator[ir.Statement]:
     """Yield the statements that precede `target` in its block and in the blocks that enclose it."""
     for statement in body:
         if any(nested is target for nested in list_statements((statement,))):
-            for arm in statement.arms if isinstance(statement, ir.If) else ():
-                if any(nested is target for nested in list_statements(arm.body)):
-                    yield from _iter_preceding(arm.body, target)
+            if isinstance(statement, ir.If):
+                for arm in statement.arms:
+                    if any(nested is target for nested in list_statements(arm.body)):
+                        yield from _iter_preceding(arm.body, target)
             return
         yield statement
 
