@@ -35,9 +35,12 @@ def select_figures(results: Sequence[TimelyResult]) -> list[OutageFigures]:
 
 
 def list_slower_goals(results: Sequence[TimelyResult]) -> list[OutageFigures]:
-    """Return the figures that `select_figures` omits, although they have a longer recovery than the first."""
+    """Return the figures that `select_figures` omits, although their typical or longest time exceeds the first's."""
     figures = summarize_outages(results)
-    return [item for item in figures[1:] if not item.is_slow and item.times.longest > figures[0].times.longest]
+    others = (item for item in figures[1:] if not item.is_slow)
+    return [
+        item for item in others if item.typical > figures[0].typical or item.times.longest > figures[0].times.longest
+    ]
 
 
 def describe_outages(results: Sequence[TimelyResult]) -> Iterator[str]:

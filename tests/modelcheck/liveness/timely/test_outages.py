@@ -206,6 +206,17 @@ def test_goal_that_is_always_slower_than_the_first_is_shown():
     assert ["serving" in line for line in describe_outages(results)] == [False, True]
 
 
+def test_goal_that_is_typically_slower_is_shown_beside_a_longer_recovery():
+    text = SLOW_SUCCESSION.replace("    timer beat", "    serves: bool = false\n    timer load: 3 s\n    timer beat")
+    text = text.replace("    leads := true\n", "    leads := true\n    reset load\n")
+    text += "on timeout load: serves := true\nrecovers serving with one node: exists n in node: n.serves\n"
+    first, second = run_timely(text)
+    results = [first, replace(second, times=replace(second.times, recoveries=()))]
+    (slower,) = list_slower_goals(results)
+    main, _ = summarize_outages(results)
+    assert main.typical < slower.typical <= slower.times.longest < main.times.longest
+
+
 @pytest.mark.parametrize(("timer", "lease"), [("election", 0), ("patience", 5_000)])
 def test_lease_is_stated_if_it_outlasts_the_election(timer, lease):
     text = (ROOT / "spec/protocols/production.elect").read_text().replace("4, 5 nodes", "3 nodes")
