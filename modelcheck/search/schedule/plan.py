@@ -208,7 +208,7 @@ QUICK_STAGES = (
 )
 RECOVERY_PROOF = LivenessStage("recovery proof", liveness.prove_recovery, _is_large_recovery, cpu_seconds=2)
 SAMPLED_RECOVERY = LivenessStage("sampled recovery", liveness.sample_recovery, _may_sample, cpu_seconds=6)
-EARLY_FLOODING = SafetyStage("early flooding", safety.flood, _may_flood, cpu_seconds=2)
+EARLY_FLOODING = SafetyStage("early flooding", safety.flood, _may_flood, cpu_seconds=4)
 EARLY_LIVENESS = LivenessStage("early liveness", liveness.check_property, _is_early, cpu_seconds=3)
 BRIEF_FLOODING = SafetyStage("brief flooding", safety.flood_briefly, _may_flood, cpu_seconds=10)
 """It has a budget of states too, but their cost differs a hundredfold between specs."""
