@@ -16,7 +16,6 @@ OTHERS = (
     ROOT / "spec" / "broken" / "README.md",
     *sorted((ROOT / "bench").rglob("*.md")),
 )
-REDIRECTS = {ROOT / "docs" / "how-to" / "check-lease-settings.md"}
 
 
 @pytest.mark.parametrize("page", [*PAGES, *OTHERS], ids=lambda page: str(page.relative_to(ROOT)))
@@ -33,4 +32,4 @@ def test_relative_links_resolve(page: Path) -> None:
 
 def test_no_page_is_orphaned() -> None:
     linked = {(page.parent / link.partition("#")[0]).resolve() for page in PAGES for link in links(page)}
-    assert {page for page in PAGES if page.name != "README.md"} - REDIRECTS <= linked
+    assert {page for page in PAGES if page.name != "README.md"} <= linked
