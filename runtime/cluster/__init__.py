@@ -1,1 +1,1 @@
-"""Who belongs to a cluster: founding it, changing its members, and checking that peers are compatible and alive."""
+"""Who belongs to a cluster: founding it, changing its members, rejoining it, and checking the peers."""

@@ -116,7 +116,7 @@ class ClusterParts:
             if not self.ages.is_older(sender):
                 received(sender, payload)
 
-        return self.registry.first(take)
+        return self.registry.screen(take)
 
     def trusts(self, peer: Name) -> bool:
         """Return whether `peer` remembers its promises."""

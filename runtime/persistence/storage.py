@@ -55,13 +55,15 @@ LOCK_RETRY_SECONDS: Final = 0.02
 
 
 class DurableStore(Protocol):
-    """Storage for a node's durable fields, whose values the caller encodes. All calls block."""
+    """Storage for a node's durable fields, whose values the caller encodes."""
 
     def load(self) -> dict[str, bytes]:
         """Return the fields by name, if any were ever stored. May raise `ForeignStateError` or `StorageError`."""
 
     def store(self, changed: Mapping[str, bytes]) -> None:
-        """Atomically replace the given fields. Once this returns, they survive power loss.
+        """Atomically replace the given fields.
+
+        Once this returns, they survive power loss. A `WriteQueue` returns earlier, and holds back later effects.
 
         Raises:
             StorageError: The write failed. Every later call fails too, because until the storage is reopened it is

@@ -1,1 +1,1 @@
-"""What generated code is written against: the functions of a process type, their effects and their encoding."""
+"""What nodes exchange: the interface of generated code, the encoding of its messages, and the runtime's own notes."""

@@ -1,7 +1,7 @@
 """Execute the steps of one protocol process. This module alone defines the order in which a step takes effect.
 
-The order is: receive, read the clock once, compute the step, write to disk, set timers and send, record the step, and
-notify the application.
+The order is: receive, read the clock once, compute the step, start the write, set timers and send, record the step,
+and notify the application.
 
 The write may go on in the background (see `runtime.persistence.write_queue`). The world then holds back the messages
 and the record until it is complete, and leadership does not begin or grow longer before that either.

@@ -262,9 +262,9 @@ class Guard:
     def _handle_refusal(self, dialled: Name | None, refusal: Refusal) -> None:
         self.parts.handle_refusal(dialled, refusal)
         if (peer := dialled or refusal.claimed) is not None and refusal.by_peer and refusal.reason is Reason.STATE:
-            self.parts.registry.handle_refusal(peer, refusal.met)
+            self.parts.registry.handle_known_birth(peer, refusal.met)
 
     def _handle_connection(self, peer: Name, met: int | None) -> None:
         if met not in (None, self.parts.registry.birth):
-            self.parts.registry.handle_refusal(peer, met)
+            self.parts.registry.handle_known_birth(peer, met)
         self.parts.handle_connection(peer)

@@ -1,9 +1,9 @@
 """Record which state file each peer uses, so that a node whose disk was wiped is not mistaken for a new one.
 
 A state file is identified by its *birth*, the time at which it was created. A node announces its birth when it
-connects. A node writes a peer's birth to disk, and tells all other nodes, before it handles that peer's first protocol
-message, or when it connects to a peer that has already made a promise. A node that knows a peer by a different birth
-ignores it, because the peer has forgotten its promises. The peer then rejoins under a new birth (see `rejoiner`)
+connects. A node queues the write of a peer's birth, and a note to all other nodes, before it handles that peer's first
+protocol message, or when it connects to a peer that has already made a promise. A node that knows a peer by a different
+birth ignores it, because the peer has forgotten its promises. The peer then rejoins under a new birth (see `rejoiner`)
 or, if its spec does not allow that, stays out of elections.
 
 A wiped node is indistinguishable from a new one while all nodes that ever heard of it are down, so
@@ -178,7 +178,7 @@ class PeerRegistry:
 
     # Messages and notes from peers
 
-    def first(self, received: Received) -> Received:
+    def screen(self, received: Received) -> Received:
         """Wrap `received` to drop messages from peers whose state changed, and to buffer messages until `begin`."""
 
         def take(sender: Name, payload: bytes) -> None:
@@ -218,13 +218,13 @@ class PeerRegistry:
         self._announced_births[peer] = states.birth
         reported = {Name(kind, number): birth for kind, number, birth in states.met}
         if reported.get(self._me, self.birth) != self.birth:
-            self.handle_refusal(peer, reported[self._me])
+            self.handle_known_birth(peer, reported[self._me])
         # If a node is known by two births, it was wiped in between, and the earlier one counts.
         new_births = {node: birth for node, birth in reported.items() if birth < self.known.get(node, birth + 1)}
         if new_births := {node: birth for node, birth in new_births.items() if self._should_record(node)}:
             self._record_births(new_births)
 
-    def handle_refusal(self, peer: Name, met: int | None) -> None:
+    def handle_known_birth(self, peer: Name, met: int | None) -> None:
         """Handle a report that `peer` knows this node by a different state, whose birth is `met` if it was given.
 
         If this node's state is the older one and contains promises, the peer has met an impostor, and this node carries
@@ -266,7 +266,7 @@ class PeerRegistry:
         return node in self._peers or (self._members_change and node != self._me)
 
     def _record_births(self, births: Mapping[Name, int]) -> bool:
-        """Record `births` and announce them. Return whether they reached the disk."""
+        """Record `births` and announce them. Return whether the write was queued."""
         self.known.update(births)
         try:
             self._persist()

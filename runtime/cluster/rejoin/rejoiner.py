@@ -232,7 +232,7 @@ class Rejoiner:
         return self._replica.is_quorum(peers | {self._settings.me.number})
 
     def _adopt(self, state: machine.State, peer: Name) -> None:
-        """Make `state` current, once the incarnation of `peer` that it accepts is on disk."""
+        """Queue the write of the accepted incarnation of `peer`, and make `state` current. Replies wait for it."""
         birth = state.peers[peer.number].birth
         if birth is not None and birth != self._state.peers[peer.number].birth:
             self._registry.confirm_birth(peer, birth)

@@ -145,7 +145,7 @@ class Ages:
                 if (of, birth) == (self._me, self._birth()) and is_old and is_news:
                     with suppress(StorageError):  # the peer will report it again after a restart
                         self._persist({}, self._record.age, peer)
-                    self._stay_out(peer)
+                    self._rejoin_or_stop(peer)
 
     def _check_peer_age(self, peer: Name, age: Age) -> None:
         previous = self._peer_ages.get(peer, age)
@@ -164,9 +164,9 @@ class Ages:
     def begin(self) -> None:
         """Act on a rollback that was detected in an earlier run. Call this before the node's first step."""
         if self._record.found_by is not None:
-            self._stay_out(self._record.found_by)
+            self._rejoin_or_stop(self._record.found_by)
 
-    def _stay_out(self, found_by: Name) -> None:
+    def _rejoin_or_stop(self, found_by: Name) -> None:
         if self._rejoin is not None:
             self._rejoin(found_by)
         else:

@@ -52,7 +52,7 @@ class Node:
         self.registry = PeerRegistry(
             self.store, me, ALL - {me}, process, "state", tell or self.notes.append, self.problems.append
         )
-        self.take = self.registry.first(lambda sender, payload: self.got.append((sender, payload)))
+        self.take = self.registry.screen(lambda sender, payload: self.got.append((sender, payload)))
         self.terms = Terms("orders", "raft", ("5e",), me, ALL - {me}, self.registry.birth, self.registry.known)
 
     def begun(self) -> Node:
@@ -128,7 +128,7 @@ def test_rejection_includes_known_state_id() -> None:
         said = None if turn.say is None else advance_handshake(Handshake(other.terms, TWO, None), turn.say).say
     assert isinstance(state, Refusal)
     assert (state.reason, state.by_peer, state.met) == (Reason.STATE, True, 22)
-    known.registry.handle_refusal(ONE, state.met)
+    known.registry.handle_known_birth(ONE, state.met)
     assert isinstance(known.problems[0], StateReplacedError)
 
 
@@ -156,7 +156,7 @@ def test_spec_with_disk_loss_accepts_wiped_node() -> None:
 def test_node_with_durable_state_ignores_later_impostor() -> None:
     blank, known = Node(), Node(fields={**create_initial_fields(), "term": b"\x01"})
     for node in (blank, known):
-        node.registry.handle_refusal(TWO, None)
+        node.registry.handle_known_birth(TWO, None)
     assert isinstance(blank.problems[0], StateReplacedError)
     assert not known.problems
     assert known.registry.birth is not None
@@ -205,7 +205,7 @@ def test_malformed_message_buffered_before_start_is_dropped() -> None:
     def received(sender: Name, payload: bytes) -> None:
         raise MalformedPayloadError
 
-    node.registry.first(received)(TWO, b"nonsense")
+    node.registry.screen(received)(TWO, b"nonsense")
     node.registry.begin()
 
 
@@ -227,7 +227,7 @@ class Simulated:
         fields = {**kept, **self.cluster.members[name].disk.fields}
         node = self.nodes[name] = Node(name, fields, tell=lambda note: self.tell(name, note))
         receivers = self.cluster.network.receivers
-        receivers[name] = node.registry.first(receivers[name])
+        receivers[name] = node.registry.screen(receivers[name])
         self.connect()
         node.begun()
 
@@ -242,7 +242,7 @@ class Simulated:
             if (one, other) in self.cluster.network.cut:
                 continue
             if refused(running[one], running[other]) is not None:
-                running[one].registry.handle_refusal(other, running[other].registry.known[one])
+                running[one].registry.handle_known_birth(other, running[other].registry.known[one])
             elif refused(running[other], running[one]) is None:
                 running[other].registry.handle_note(one, decode_note(running[one].registry.greeting()))
         for name, node in running.items():
