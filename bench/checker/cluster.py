@@ -1,4 +1,4 @@
-"""Measure the overhead of searching on Ray, and extrapolate to many machines.
+"""Measure the overhead of searching on Ray.
 
     python -m bench.checker.cluster [--runs N] [--save FILE] [--shown FILE] [--document]
 
@@ -24,12 +24,10 @@ import msgspec
 import numpy
 
 from bench.checker.cluster_model import (
-    CORES,
     Costs,
     Shape,
     predict_bytes_sent,
     predict_cpu_seconds,
-    predict_wall_seconds,
 )
 from bench.checker.disk import MODELS
 from bench.checker.search import Task
@@ -52,8 +50,6 @@ COMMAND = "python -m bench.checker.cluster"
 WORKERS = (1, 2, 4)
 MAX_CPU_RATIO = 1.3
 """The maximum CPU time of one worker, including Ray's processes, relative to the in-memory search."""
-MACHINES = (1, 3, 10, 30, 100)
-PROJECTED_STATES = 1e11
 SMALL, LARGE = 128 << 10, 8 << 20
 """The batch sizes, in bytes, that calibrate the cost model. Both go through Ray's object store."""
 
@@ -299,28 +295,14 @@ def _ratio_table(results: Results) -> str:
     )
 
 
-def _model_table(results: Results) -> str:
-    rows = []
-    for benchmark in results.searched:
-        alone = predict_wall_seconds(benchmark.shape, results.costs, 1, PROJECTED_STATES)[0]
-        for machines in MACHINES:
-            seconds, slowest = predict_wall_seconds(benchmark.shape, results.costs, machines, PROJECTED_STATES)
-            name = benchmark.name if machines == 1 else ""
-            rows.append((name, str(machines), f"{seconds / 60:,.0f}", f"{alone / seconds:.1f}", slowest))
-    return markdown_table(("scaled from", "machines", "minutes", "speedup", "bottleneck"), rows)
-
-
 def shown(of: Results) -> str:
     costs = (
         f"Forwarding a batch costs {of.costs.batch * 1e3:.2f} ms of CPU time "
         f"({of.costs.batch_of_leader * 1e3:.2f} ms on the coordinator), plus {of.costs.byte * 1e9:.2f} ns per byte. "
         f"A call costs {of.costs.call * 1e3:.2f} ms."
     )
-    promised = f"Predicted, not measured: {PROJECTED_STATES:,.0f} states on machines with {CORES} cores each."
     runs = "One run each" if of.runs == 1 else f"Medians of {of.runs} runs"
-    return (
-        f"{runs}. {of.machine}.\n\n{_runs_table(of)}\n{_ratio_table(of)}\n{costs}\n\n{promised}\n\n{_model_table(of)}"
-    )
+    return f"{runs}. {of.machine}.\n\n{_runs_table(of)}\n{_ratio_table(of)}\n{costs}\n"
 
 
 def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] = print) -> int:

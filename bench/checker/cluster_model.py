@@ -1,4 +1,4 @@
-"""A cost model that predicts the duration of a distributed search from measurements on one machine."""
+"""A cost model that predicts the CPU time of a search with several workers from that of one."""
 
 from __future__ import annotations
 
@@ -7,12 +7,6 @@ import math
 import msgspec
 
 from oneleader.modelcheck.sharded.worker import BATCH_BYTES, MAX_BATCHES_PER_SECOND, ROUND_SECONDS
-
-CORES = 16
-LINK_BYTES_PER_SECOND = 10e9 / 8
-"""The bandwidth of each machine in each direction, in bytes per second."""
-BARRIER_SECONDS = 0.05
-"""The idle time at the end of each level, in seconds."""
 
 
 class Costs(msgspec.Struct, frozen=True):
@@ -60,21 +54,3 @@ def predict_cpu_seconds(of: Shape, costs: Costs, workers: int) -> float:
     sent = predict_bytes_sent(of, workers)
     levels = [_count_transfers(workers, share * of.seconds / workers, share * sent) for share in shares]
     return of.seconds + sent * costs.byte + sum(batches * costs.batch + calls * costs.call for batches, calls in levels)
-
-
-def predict_wall_seconds(of: Shape, costs: Costs, machines: int, states: float) -> tuple[float, str]:
-    """Predict the wall-clock seconds of a search scaled to `states` states, and name its main bottleneck."""
-    spent = dict.fromkeys(("cores", "network", "coordinator"), 0.0)
-    for size in of.levels:
-        share = size / sum(of.levels) * states / sum(of.levels)
-        sent = share * predict_bytes_sent(of, machines)
-        own = (share * of.seconds / CORES + sent * costs.byte) / machines  # one thread of a worker handles its batches
-        batches, calls = _count_transfers(machines, own, sent)
-        needs = {
-            "cores": own + batches * (costs.batch - costs.batch_of_leader) / machines,
-            "network": sent / machines / LINK_BYTES_PER_SECOND,
-            "coordinator": batches * costs.batch_of_leader + calls * costs.call,
-        }
-        slowest = max(needs, key=lambda name: needs[name])
-        spent[slowest] += needs[slowest] + BARRIER_SECONDS
-    return sum(spent.values()), max(spent, key=lambda name: spent[name])

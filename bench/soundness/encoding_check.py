@@ -22,7 +22,7 @@ import msgspec
 from bench.soundness.mutation import Edit, mutate
 from bench.support import saved
 from bench.support.measure import ROOT
-from bench.support.tables import RESULTS, document, markdown_table
+from bench.support.tables import document, markdown_table
 from oneleader.modelcheck.proof.trusted.rewrite_checks import check_size_encoding
 from oneleader.modelcheck.proof.trusted.scope import expand_size, make_proof_setting, resolve_assumptions
 from oneleader.modelcheck.source_check.result import SourceMismatchError
@@ -32,7 +32,6 @@ from oneleader.spec.typechecking.typecheck import check_file
 
 COMMAND = "python -m bench.soundness.encoding_check"
 FAULTS = ROOT / "bench/soundness/encoding_check.toml"
-FIRST_TRY = RESULTS / "encoding_check_first_try.json"
 ENCODER = "modelcheck/proof/trusted/encode"
 
 Size = int | Literal["any"]

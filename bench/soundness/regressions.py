@@ -43,12 +43,11 @@ class Edit(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Fault(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A fault with the tests that cover its area. Without `fixed_in`, it was in no release."""
+    """A fault with the tests that cover its area."""
 
     description: str
     tests: tuple[str, ...]
     edits: tuple[Edit, ...]
-    fixed_in: str = ""
 
 
 class Result(StrEnum):
@@ -172,8 +171,8 @@ def format_tables(outcomes: Sequence[RegressionResult], faults: Mapping[str, Fau
         return f"`{outcome.detail.partition('[')[0]}`" if outcome.result in SUITES else outcome.detail
 
     totals = [(result.value, str(sum(outcome.result is result for outcome in outcomes))) for result in Result]
-    rows = [(f"`{item.name}`", faults[item.name].fixed_in, item.result.value, format_detail(item)) for item in outcomes]
-    titles = ("fault", "fixed in", "result", "first test that failed")
+    rows = [(f"`{item.name}`", item.result.value, format_detail(item)) for item in outcomes]
+    titles = ("fault", "result", "first test that failed")
     return f"{markdown_table(('result', 'faults'), totals)}\n{markdown_table(titles, rows)}"
 
 

@@ -24,7 +24,7 @@ def test_every_fault_replaces_a_function():
 
 
 def test_former_misses_are_caught(tmp_path):
-    missed = [item.name for item in saved.read(encoding_check.FIRST_TRY, DetectionResult) if item.outcome != "caught"]
+    missed = ["class_difference_is_swapped", "disjoint_quorums_leave_one_out"]
     # A fork of this process would inherit the checks that other tests have passed.
     command = [sys.executable, "-m", "bench.soundness.encoding_check", *missed, "--save", tmp_path / "saved.json"]
     subprocess.run(command, cwd=ROOT, check=True)
