@@ -1,4 +1,4 @@
-"""Tell the peers whether this node has withdrawn, and pass on what they say to `execution.withdrawn_peers`."""
+"""Tell the peers whether this node has withdrawn, and pass on what they say to `replica.withdrawn_peers`."""
 
 from __future__ import annotations
 

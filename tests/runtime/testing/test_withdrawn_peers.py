@@ -2,7 +2,7 @@
 
 import pytest
 
-from oneleader.runtime.leadership import withdrawal_notes
+from oneleader.runtime.node.leadership import withdrawal_notes
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.recipe import apply_diff
 from tests.recipes.recipes_support import edit_production
