@@ -217,6 +217,7 @@ class Replica:
         if confirmation is not None and self._confirmed is not None and name == confirmation.message:
             before = self._confirmed.until
             self._confirmed.record_acknowledgement(sender.number, letter.answers)
+            self.withdrawn_peers.record_acknowledgement(sender, now - self._confirmed.get_answered(sender.number))
             if self._confirmed.until > before:
                 self._on_renewal()
         return True

@@ -40,6 +40,8 @@ class WithdrawnPeers:
         self._withdrawn_until: dict[Name, float] = {}
         self._awaited_since: dict[Name, float] = {}
         """When this process first wrote to each peer after it last heard from it."""
+        self._late: set[Name] = set()
+        """The followers whose last acknowledgement took too long. They are never silent, yet may not renew a lease."""
         self._followed: Name | None = None
         """The leader that this process follows. If that withdraws, it still has to be able to hand over."""
         self._needed_until = -math.inf
@@ -60,11 +62,20 @@ class WithdrawnPeers:
     def record_message(self, sender: Name) -> None:
         self._awaited_since.pop(sender, None)
 
+    def record_acknowledgement(self, sender: Name, seconds: float) -> None:
+        """Record that the newest message that `sender` has acknowledged left this leader `seconds` ago."""
+        if seconds < self._patience:
+            self._late.discard(sender)
+        else:
+            self._late.add(sender)
+
     def record_step(self, timer: str | None, sent: Iterable[tuple[Name, Letter]], now: float, *, leads: bool) -> None:
         """Record what a step has sent, and the timer that caused it, if any."""
         if (confirmation := self._process.confirmation) is None:
             return
         self._timeouts = 0 if leads else self._timeouts + (timer == confirmation.within)
+        if not leads:
+            self._late.clear()
         for receiver, letter in sent:
             if get_message_name(letter) == confirmation.message:
                 self._followed, self._timeouts = receiver, 0
@@ -85,7 +96,7 @@ class WithdrawnPeers:
         return self._is_quorum(frozenset({self._me, *(peer.number for peer in healthy)}))
 
     def _is_answering(self, peer: Name, now: float) -> bool:
-        return now - self._awaited_since.get(peer, now) < self._patience
+        return peer not in self._late and now - self._awaited_since.get(peer, now) < self._patience
 
 
 def _find_patience(process: Process[Any, Any]) -> float:
@@ -94,4 +105,7 @@ def _find_patience(process: Process[Any, Any]) -> float:
         return 0.0
     lease = process.timers[confirmation.within].shortest
     heartbeat = find_fastest_renewal(process, process.timers, confirmation.within)
-    return min(lease / 2, lease - RESERVED_HEARTBEATS * (heartbeat.longest if heartbeat else 0.0))
+    interval = heartbeat.longest if heartbeat else 0.0
+    # A wait of up to one interval ends before the next heartbeat, so it costs no more than a shorter one.
+    until_next = min(interval, lease - 2 * interval)
+    return min(lease / 2, max(lease - RESERVED_HEARTBEATS * interval, until_next))

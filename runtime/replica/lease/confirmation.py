@@ -52,6 +52,10 @@ class AcknowledgementLog:
         if at + self.lasts > self.until:
             self.until = max(self.until, self._latest() + self.lasts)
 
+    def get_answered(self, by: int) -> float:
+        """Return when the newest message that process `by` has acknowledged was sent."""
+        return self._answered.get(by, NEVER)
+
     def confirm_alone(self, at: float) -> bool:
         """Extend confirmed leadership from `at` if this process is a quorum by itself, and return whether it is."""
         if not self.is_quorum(frozenset((self.me,))):

@@ -3,6 +3,7 @@
 import pytest
 
 from oneleader.runtime.node.leadership import withdrawal_notes
+from oneleader.runtime.testing.network import _Socket
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.recipe import apply_diff
 from tests.recipes.recipes_support import edit_production
@@ -69,6 +70,15 @@ def test_healthy_quorum_keeps_its_leader_until_the_favourite_returns():
     run_scene(EAGER, scenario, FAVOURITE)
 
 
+@pytest.mark.parametrize("heartbeat", ["120 ms", "130 ms"])
+def test_withdrawn_peer_is_ignored_with_the_longest_heartbeat_that_compare_recommends(heartbeat):
+    async def scenario(scene):
+        scene.withdraw("node1")
+        assert await scene.watch(7) == ["node2"]
+
+    run_scene(EAGER, scenario, {**FAVOURITE, "timers": {"heartbeat": heartbeat}})
+
+
 def test_restarted_peer_learns_of_the_withdrawal_at_once(monkeypatch):
     monkeypatch.setattr(withdrawal_notes, "REPEAT_SECONDS", 1000)
 
@@ -81,7 +91,7 @@ def test_restarted_peer_learns_of_the_withdrawal_at_once(monkeypatch):
     run_scene(PRODUCTION, scenario)
 
 
-@pytest.mark.parametrize("heartbeat", ["60 ms", "100 ms"])
+@pytest.mark.parametrize("heartbeat", ["60 ms", "90 ms", "100 ms", "120 ms", "130 ms"])
 @pytest.mark.parametrize("fault", ["crash", "pause", "isolate"])
 def test_withdrawn_node_keeps_the_lease_alive_when_it_is_needed(fault, heartbeat):
     async def scenario(scene):
@@ -210,3 +220,24 @@ def test_stuck_nodes_do_not_wait_for_a_witness_but_give_way_to_a_recovered_peer(
         assert await scene.watch(2) == [other]
 
     run_scene(WITNESS, scenario, single_out("witness", "node3"))
+
+
+@pytest.mark.parametrize("delay", [0.07, 0.09, 0.14, 0.4])
+def test_withdrawn_node_keeps_the_lease_alive_while_the_healthy_follower_answers_late(delay, monkeypatch):
+    send = _Socket._send
+
+    async def scenario(scene):
+        distant = scene.node("node2").transport.address
+
+        def send_slowly(socket, arrive):
+            if distant in (socket.getsockname(), socket.getpeername()):
+                socket._last_arrival = max(socket._last_arrival, socket._loop.time() + delay)
+            send(socket, arrive)
+
+        monkeypatch.setattr(_Socket, "_send", send_slowly)
+        await scene.watch(1)
+        scene.withdraw("node3")
+        assert await scene.watch(3) == []
+        assert scene.find_leader() == "node1"
+
+    run_scene(PRODUCTION, scenario)
