@@ -15,7 +15,7 @@ import hashlib
 import re
 from collections.abc import Iterator
 from contextlib import suppress
-from itertools import groupby, takewhile, zip_longest
+from itertools import groupby, zip_longest
 from typing import Any
 
 import msgspec
@@ -37,7 +37,6 @@ from oneleader.report.html import render_page
 from oneleader.report.model import (
     FORMAT,
     CheckSection,
-    EnvironmentSection,
     Overview,
     Report,
     Statement,
@@ -45,6 +44,7 @@ from oneleader.report.model import (
     Text,
 )
 from oneleader.report.properties import NEEDS_INPUTS
+from oneleader.report.random_figures import adopt_random_figures
 from oneleader.report.wording import Wording, WordingError, load_wording
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
@@ -274,6 +274,9 @@ def _compare_across_builds(received: ReceivedReport, computed: Report, protocol:
     else:
         unconfirmed.append(f"the page's wording is not known to be that of {stored.made_by}")
     stored_claims, computed_claims = _extract_claims(stored), _extract_claims(computed)
+    if stored.environment is not None and computed.environment is not None:
+        adopted_figures = adopt_random_figures(computed.environment, stored.environment)
+        computed_claims["environment"] = msgspec.to_builtins(adopted_figures)
     if stored_claims["compared"] and computed_claims["compared"]:
         overlooks_leader = stored.format < FIRST_FORMAT_WITH_TABLE and starts_with_leader(protocol)
         _adopt_weaker_figures(
@@ -348,7 +351,7 @@ def _extract_claims(report: Report) -> dict[str, Any]:
         "table": [[row.property, row.mark, [[cell.sizes, cell.mark] for cell in row.cells]] for row in report.table],
         "overview": report.overview and _remove_conditions(report.overview),
         "compared": compared and [compared.columns, [row.figures for row in compared.rows[:EXACT_COMPARISON_ROWS]]],
-        "environment": report.environment and _extract_exact_figures(report.environment),
+        "environment": report.environment,
         "simulated": report.simulated and {"failed": bool(report.simulated.wrong)},
         "checks": [[check.name, check.answer, _list_searched_sizes(check)] for check in report.checks],
         # These come from the stored certificate, so a new encoder does not change them.
@@ -359,12 +362,6 @@ def _extract_claims(report: Report) -> dict[str, Any]:
         "mutants": sorted([mutant.line, mutant.after, mutant.answer] for mutant in report.mistakes),
     }
     return {name: msgspec.to_builtins(value) for name, value in claims.items()}
-
-
-def _extract_exact_figures(section: EnvironmentSection) -> list[object]:
-    """Return the description of a deployment, and the figures that no simulation has produced."""
-    rows = takewhile(lambda row: not row.evidence.startswith("simulated"), section.rows)
-    return [section.facts, section.columns, [(row.title, row.cells) for row in rows]]
 
 
 def _remove_conditions(overview: Overview) -> Overview:

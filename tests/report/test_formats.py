@@ -11,17 +11,19 @@ That of format 9 is for `raft`, with a configuration, zones, round trips and pau
 
 from __future__ import annotations
 
+import dataclasses
 import json
 from pathlib import Path
 
 import pytest
 from msgspec.structs import replace
 
+from oneleader import api
 from oneleader.build_id import describe_build
 from oneleader.report.html import render_page
 from oneleader.report.model import Fact
 from oneleader.report.properties import group_properties
-from oneleader.report.verify import ASSET, RELEASED_ASSETS, _hash_assets, parse_report
+from oneleader.report.verify import ASSET, RELEASED_ASSETS, _compare_across_builds, _hash_assets, parse_report
 from tests.modelcheck.proof.trusted.certificate.write_support import changed
 from tests.released.proofs_support import check_report, read_report, recheck, unpack
 from tests.report.page_support import read_fixture
@@ -143,3 +145,45 @@ def test_report_that_omits_the_founders_holds_only_if_it_checked_all_nodes_as_fo
     """Both are from release 0.6.0, and check three nodes with one founder. The first checks three founders too."""
     status, output = check_report(read_fixture(f"report-v6-{name}"), tmp_path)
     assert status == expected, output
+
+
+def edit_row(title: str, **changes):
+    def edit(section):
+        rows = (replace(row, **changes) if row.title == title else row for row in section.rows)
+        return replace(section, rows=tuple(rows))
+
+    return edit
+
+
+def edit_advice(old: str, new: str):
+    return lambda section: replace(section, advice=tuple(text.replace(old, new) for text in section.advice))
+
+
+@pytest.mark.parametrize(
+    ("edit", "is_accepted"),
+    [
+        (edit_row("failover time, p50", cells=("990 ms",)), True),
+        (edit_row("failover time, p99", cells=("1.90 .. 2.40 s",)), True),
+        (edit_advice("every 9 days", "every 2 weeks"), True),
+        (edit_advice("pauses of 300 ms", "pauses of 330 ms"), False),
+        (edit_advice("timers suit", "timers do not suit"), False),
+        (edit_row("downtime per year", cells=("3.1 h",)), False),
+        (lambda section: replace(section, timers=("[timers]", 'election = "1 s .. 2 s"')), False),
+        (edit_row("failover time, p50", cells=("121 ms",)), False),
+        (edit_row("failover time, p99", cells=("267 .. 306 ms",)), False),
+        (edit_row("failover time, p99", cells=("instant",)), False),
+        (edit_row("write latency, mean", cells=("1.47 ms",)), False),
+        (edit_row("availability", evidence="assuming 90 % node uptime"), False),
+        (lambda section: replace(section, rows=section.rows[:-1]), False),
+        (lambda section: replace(section, methods=section.methods[1:]), False),
+    ],
+)
+def test_another_build_accepts_only_the_figures_that_random_runs_explain(edit, is_accepted, monkeypatch) -> None:
+    html = read_fixture("report-v9")
+    received = parse_report(html)
+    computed = received.report
+    monkeypatch.setitem(RELEASED_ASSETS, computed.made_by, _hash_assets(html))
+    edited = dataclasses.replace(received, report=replace(computed, environment=edit(computed.environment)))
+    result = _compare_across_builds(edited, computed, api.load("raft"))
+    assert (not result.wrong) == is_accepted, result.wrong
+    assert result.unverified
