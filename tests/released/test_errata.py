@@ -64,7 +64,9 @@ def test_guarantee_for_changing_members_holds_only_if_its_axioms_do(name, expect
 
 
 def test_every_named_erratum_is_in_the_manual():
-    manual = (ROOT / "docs/errata.md").read_text("utf-8")
+    manual = "".join(
+        (ROOT / page).read_text("utf-8") for page in ("docs/errata.md", "oneleader/report/earlier/errata.md")
+    )
     for erratum in report_errata.ERRATA:
         section = manual.partition(f"## Fixed in {erratum.fixed_in}\n")[2].partition("\n#")[0]
         assert section.count(f"\n| {erratum.construct}") == 1, erratum
