@@ -51,6 +51,11 @@ def describe_outages(results: Sequence[TimelyResult]) -> Iterator[str]:
         yield f"{subject} {_describe_times(figures, failover)}"
         if failover is not None and failover > LONG_WAIT * figures.typical:
             yield f"the election takes {format_time(figures.typical)}; a generated node then waits for the old lease"
+        if not number and (lease := figures.lapsing_lease) is not None:
+            yield (
+                f"these times are for the spec alone: a generated node cannot keep its lease of {lease:,} ms with such "
+                "round trips; `oneleader compare` recommends longer timers"
+            )
 
 
 def _describe_times(figures: OutageFigures, failover: int | None = None) -> str:

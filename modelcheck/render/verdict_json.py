@@ -146,6 +146,7 @@ def _convert_outages(figures: OutageFigures) -> OutagePart:
         runs=figures.runs,
         timer=figures.timer or UNSET,
         node_failover_ms=figures.node_failover or UNSET,
+        lapsing_lease_ms=figures.lapsing_lease or UNSET,
         round_trip_ms=figures.slowest.model.pace.round_trip or UNSET,
     )
 

@@ -9,8 +9,9 @@ from functools import cached_property
 from statistics import median_low
 
 from oneleader.modelcheck.liveness.results import OutageTimes, TimelyResult
+from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Property
+from oneleader.spec.protocol import Property, Protocol
 
 MIN_FAILOVERS = 5
 SLOW_FACTOR = 4
@@ -51,10 +52,14 @@ class OutageFigures:
         """The timer for which a slow recovery has waited, or an empty string."""
         return self.times.timer if self.is_slow else ""
 
+    @property
+    def lapsing_lease(self) -> int | None:
+        return find_lapsing_lease(self.slowest.model.protocol, self.slowest.model.pace)
+
     @cached_property
     def node_failovers(self) -> tuple[int, ...]:
         """The times from a crash until a generated node has a lease. They are measured on first use."""
-        if self.first is None or not self.failovers:
+        if self.first is None or not self.failovers or self.lapsing_lease is not None:
             return ()
         leader = self.first.model.protocol.leader
         if leader is None or leader.confirmed_by is None:
@@ -67,6 +72,24 @@ class OutageFigures:
     def node_failover(self) -> int | None:
         """The median time until a generated node acts as the new leader, if that needs a lease."""
         return median_low(times) if (times := self.node_failovers) else None
+
+
+def find_lapsing_lease(protocol: Protocol, pace: Pace) -> int | None:
+    """Return the lease of `confirmed by` if, in a stated deployment, it ends before the next heartbeat is answered.
+
+    The spec does not model that lease, so it may keep a leader although no generated node could work as one.
+    """
+    leader = protocol.leader
+    if leader is None or leader.confirmed_by is None or not (pace.delays or pace.timers):
+        return None
+    from oneleader.modelcheck.proof.trusted.runtime_models.roles import find_heartbeat_timer
+
+    timers = protocol.kind(leader.kind).timers
+    durations = {timer.name: pace.get_duration(timer.name, (timer.low, timer.high)) for timer in timers}
+    lease, heartbeat = durations[leader.confirmed_by.timer][0], find_heartbeat_timer(protocol)
+    is_separate = heartbeat is not None and heartbeat.name != leader.confirmed_by.timer
+    interval = durations[heartbeat.name][0] if heartbeat is not None and is_separate else 0
+    return lease if interval + pace.round_trip >= lease else None
 
 
 def summarize_outages(results: Iterable[TimelyResult]) -> list[OutageFigures]:

@@ -10,8 +10,8 @@ from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.proof.trusted.runtime_models.roles import find_heartbeat_timer
 from oneleader.modelcheck.render.outages import format_time
-from oneleader.modelcheck.search.outage_figures import summarize_outages
-from oneleader.report.environment import choose_column
+from oneleader.modelcheck.search.outage_figures import find_lapsing_lease, summarize_outages
+from oneleader.report.environment import choose_column, describe_pace
 from oneleader.report.evidence import Evidence
 from oneleader.report.model import Fact, Statement, state
 from oneleader.report.phrases import (
@@ -104,7 +104,9 @@ def list_lease_terms(evidence: Evidence, median: Statement | None = None) -> Ite
     # On average, a leader dies halfway between two heartbeats.
     elapsed = min(interval, round(terms.lease * 1000)) // 2
     failover = state("lease.failover", failover_ms=round(promise - elapsed, -1), promise_ms=promise)
-    if median is not None and evidence.pace.cleanup is None:
+    if median is None and (lapsing := find_lapsing_lease(protocol, evidence.pace)) is not None:
+        failover = state("lease.lapses", lease_ms=lapsing, pace=describe_pace(evidence.pace))
+    elif median is not None and evidence.pace.cleanup is None:
         failover = state("lease.without_wait", median=median)
     elif median is not None:
         failover = state(

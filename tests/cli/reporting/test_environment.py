@@ -76,6 +76,11 @@ def test_deadline_is_tested_in_the_deployment(options, status, tmp_path):
     assert not status or check_report(received.text, tmp_path)[0] == 0
 
 
+def test_report_expects_no_failover_if_the_lease_always_lapses():
+    report = write_report("production", "--nodes", "3", "--round-trips", "320ms")[1].report
+    assert report.lease_terms[-1].text.kind == "lease.lapses"
+
+
 def test_runs_have_the_timers_and_the_lease_of_the_configuration():
     protocol = load_built_in("production")
     deployment = configure(protocol, timers={"election": "1 s .. 2 s", "heartbeat": "60 ms"}, exclusive=False)

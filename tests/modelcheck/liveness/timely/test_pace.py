@@ -76,6 +76,14 @@ def test_unusable_round_trips_are_refused(spec, round_trips):
     assert "--round-trips" in result.stderr
 
 
+@pytest.mark.usefixtures("full_walks")
+@pytest.mark.parametrize(("round_trip", "lapses"), [("100ms", False), ("280ms", True)])
+def test_no_failover_of_nodes_is_stated_if_they_cannot_keep_the_lease(round_trip, lapses):
+    result = run_cli("check", "production", "--nodes", "3", "--round-trips", round_trip, "--json")
+    first = json.loads(result.stdout)["outages"][0]
+    assert ("node_failover_ms" in first, first.get("lapsing_lease_ms")) == (not lapses, 300 if lapses else None)
+
+
 def test_constants_are_those_of_the_runtime():
     assert LeaseSettings(CLEANUP / 1000, CLOCK_DRIFT) == LeaseSettings()
     assert node_failovers.STAGGER_FRACTION == fast_failover.STAGGER_FRACTION
