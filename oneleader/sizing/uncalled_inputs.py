@@ -11,4 +11,4 @@ def describe_uncalled_inputs(protocol: Protocol) -> Iterator[str]:
     """Yield a sentence if the spec has inputs with parameters. A planned hand-over is no part of a failover."""
     events = (handler.event for handler in protocol.handlers if isinstance(handler.event, OnInput))
     if names := dict.fromkeys(f"`{event.name}`" for event in events if event.parameters and event.name != "transfer"):
-        yield f"The simulated figures assume no calls of {' or '.join(names)}."
+        yield f"The simulated figures omit any change of leader that a call of {' or '.join(names)} causes."
