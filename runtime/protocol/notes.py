@@ -323,5 +323,8 @@ _DECODER = msgspec.msgpack.Decoder(Note)
 
 def decode_note(text: bytes) -> Note:
     """Return the note with this encoding. Raises ValueError if it is damaged, or of a type that a later release has."""
-    note: Note = _DECODER.decode(text)
+    try:
+        note: Note = _DECODER.decode(text)
+    except msgspec.MsgspecError as problem:  # In msgspec 0.19, this is no `ValueError`.
+        raise ValueError(f"the note cannot be decoded: {problem}") from None
     return note

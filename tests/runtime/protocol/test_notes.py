@@ -2,10 +2,12 @@
 
 import asyncio
 from pathlib import Path
+from types import SimpleNamespace
 
 import msgspec
 import pytest
 
+from oneleader.runtime.protocol import notes
 from oneleader.runtime.protocol.notes import decode_note
 from tests.runtime.replica.lease.cluster_support import open_cluster
 from tests.support.waiting import eventually_async
@@ -23,6 +25,15 @@ def test_note_of_the_previous_release_keeps_its_fields(name):
     note = decode_note(sent)
     fields, again = (msgspec.msgpack.decode(text) for text in (sent, msgspec.msgpack.encode(note)))
     assert (type(note).__name__, again[: len(fields)]) == (name, fields)
+
+
+def test_unreadable_note_raises_value_error_with_every_supported_msgspec(monkeypatch):
+    def decode(text):
+        raise msgspec.MsgspecError  # In msgspec 0.19, a `DecodeError` is only this, and no `ValueError`.
+
+    monkeypatch.setattr(notes, "_DECODER", SimpleNamespace(decode=decode))
+    with pytest.raises(ValueError, match="note"):
+        decode_note(b"")
 
 
 def test_unreadable_note_is_counted_and_logged_and_keeps_the_connection(tmp_path, caplog):
