@@ -57,6 +57,8 @@ class Settings(msgspec.Struct, frozen=True):
     origin: Origin = Origin()
     needs_state: bool = False
     """Whether the configuration has `bootstrap = "quorum"`, with which a node must not create its state."""
+    asks_for_all: bool = False
+    """Whether the configuration itself sets `bootstrap` to `"all"` or `"command"`, which are otherwise defaults."""
 
     @property
     def everyone(self) -> dict[str, frozenset[int]]:

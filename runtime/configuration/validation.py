@@ -53,7 +53,7 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     me = names.get(config.node) or parse_name(config.node, kinds, "node")
     if config.http is not None:
         _parse_address(config.http, "http")
-    asks_for_quorum = config.bootstrap == "quorum"
+    asked_bootstrap = config.bootstrap
     config = choose_first_start(config, kinds)
     if config.previous_spec is not None and not re.fullmatch("[0-9a-f]{12,64}", config.previous_spec):
         raise ConfigError(
@@ -105,7 +105,8 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
         lease_terms=lease_terms,
         actions=actions,
         old_given=old_given,
-        needs_state=asks_for_quorum and config.bootstrap is not None,
+        needs_state=asked_bootstrap == "quorum" and config.bootstrap is not None,
+        asks_for_all=asked_bootstrap in ("all", "command"),
     )
 
 

@@ -181,16 +181,30 @@ def test_empty_node_refuses_to_trust_a_quorum(tmp_path):
     assert not any(tmp_path.glob("*.state"))
 
 
+def write_empty_state_of_an_earlier_release(cluster, monkeypatch, *, has_met_a_peer):
+    settings = load_settings(cluster.config, ElectionWithoutRejoining.processes, "node3")
+    states = peer_registry.States(1, (("node", 0, 1),) * has_met_a_peer)
+    with monkeypatch.context() as patch:
+        patch.setattr(admission, "create_initial_fields", dict)
+        with open_state(settings, PROCESS, Path(settings.config.state)) as storage:
+            storage.store({peer_registry.ROW: msgspec.msgpack.encode(states)})
+
+
+@pytest.mark.parametrize("setting", ["all", "command"])
+def test_node_that_an_earlier_release_kept_out_stays_out(setting, tmp_path, monkeypatch):
+    async def main():
+        async with open_cluster(tmp_path, election_class=ElectionWithoutRejoining, bootstrap=setting) as cluster:
+            write_empty_state_of_an_earlier_release(cluster, monkeypatch, has_met_a_peer=True)
+            assert (await cluster.start("node3")).node.replica.is_suspended
+
+    asyncio.run(main())
+
+
 @pytest.mark.parametrize("has_met_a_peer", [True, False])
 def test_follower_of_an_earlier_release_that_never_wrote_is_a_founder(has_met_a_peer, tmp_path, monkeypatch):
     async def main():
         async with open_cluster(tmp_path, election_class=ElectionWithoutRejoining) as cluster:
-            settings = load_settings(cluster.config, ElectionWithoutRejoining.processes, "node3")
-            states = peer_registry.States(1, (("node", 0, 1),) * has_met_a_peer)
-            with monkeypatch.context() as patch:
-                patch.setattr(admission, "create_initial_fields", dict)
-                with open_state(settings, PROCESS, Path(settings.config.state)) as storage:
-                    storage.store({peer_registry.ROW: msgspec.msgpack.encode(states)})
+            write_empty_state_of_an_earlier_release(cluster, monkeypatch, has_met_a_peer=has_met_a_peer)
             node = (await cluster.start("node3")).node
             assert node.replica.is_suspended != has_met_a_peer
             if not has_met_a_peer:  # The peers that it meets while it waits do not count.
