@@ -26,9 +26,9 @@ MAX_CLOCK_LEAD_SECONDS = 60.0
 RENEWALS_PER_TTL = 5
 MAX_POLL_INTERVAL_SECONDS = 1.0
 MAY_BE_FORGOTTEN = (
-    "the store started after this slot began, and is not known to keep claims across a restart, so the job may have "
-    "run already. Later slots are not affected. If the job may repeat, use the guarantee at-least-once. Otherwise, "
-    "make the store durable"
+    "the store started after this slot may have begun, and is not known to keep claims across a restart, so the job "
+    "may have run already. Later slots are not affected. If the job may repeat, use the guarantee at-least-once. "
+    "Otherwise, make the store durable"
 )
 
 Change = Callable[[JobClaims, float], JobClaims | None]
@@ -166,7 +166,8 @@ class ClaimClient(Keeper[int | SlotStatus]):
                 return None
             if request.final and (restarted_at := self._snapshot.restarted_at) is not None:
                 # No claim is made before its slot begins, so a restart can have lost only those of earlier slots.
-                if request.slot / 1000 < restarted_at:
+                # With other time zone data, this slot may have been one of them.
+                if (request.slot - (0 if slack is None else slack.max_shift_ms)) / 1000 < restarted_at:
                     raise UnusableStoreError(MAY_BE_FORGOTTEN)
                 if (seconds_early := max(lead, 0.0)) > 0:
                     return None

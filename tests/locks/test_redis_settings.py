@@ -98,6 +98,15 @@ def test_at_most_once_job_refuses_a_slot_that_a_restart_may_have_lost(server: Se
     assert run(datetime.now(UTC) + timedelta(seconds=2)) is not None
 
 
+def test_restart_may_have_lost_the_claim_of_a_replica_with_other_time_zone_data(server: Server) -> None:
+    forget_everything(server)
+    slot = datetime.now(UTC).replace(second=0, microsecond=0) + timedelta(minutes=1)
+    per = f"{slot.minute} {slot.hour} * * *"
+    job = Once(f"redis://{server.hosts}", "a", per=per, timezone="Africa/Abidjan", at=slot, guarantee="at-most-once")
+    with pytest.raises(RejectedError, match="may have run already"):
+        job(lambda: pytest.fail("ran in a slot that may have been claimed"))()
+
+
 def test_claims_that_were_read_before_a_restart_are_read_again(server: Server) -> None:
     async def scenario() -> None:
         record = RedisRecord(Endpoint(Address("127.0.0.1", server.port)), "", "a")
