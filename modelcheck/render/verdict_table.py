@@ -56,7 +56,8 @@ def format_differences(table: Table, width: int, *, is_compact: bool = False) ->
     if is_compact:
         alike = groupby(sizes, lambda column: column[1])
         sizes = [(head, words) for words, own in alike for head in merge_sizes(size for size, _ in own)]
-    columns = [[*head.split(", "), *words] for head, words in sizes]
+    # A heading has one line for each process type, even if it lists sizes, as in `3, 5 and 7 nodes`.
+    columns = [[*head.split(", ", len(table.protocol.kinds) - 1), *words] for head, words in sizes]
     first = [*[""] * len(table.protocol.kinds), *(f"  {label}" for label, _ in rows)]
     parts = [[first]]
     for column in columns:

@@ -62,3 +62,10 @@ def test_table_is_shown_only_if_a_mark_depends_on_the_size():
     assert not list(format_differences(merge(*agreeing), 80))
     lines = list(format_differences(merge(*agreeing, Cell("r", FIVE, Mark.UNKNOWN)), 80))
     assert [line.split() for line in lines[1:]] == [["s", "checked", "checked"], ["r", "tested", "unknown"]]
+
+
+def test_compact_table_lists_sizes_with_gaps_in_one_heading():
+    cells = [Cell("s", (size,), Mark.CHECKED if size < 9 else Mark.UNKNOWN) for size in (3, 5, 7, 9)]
+    heading, row = format_differences(merge(*cells), 80, is_compact=True)
+    assert "3, 5 and 7 nodes" in heading
+    assert row.split() == ["s", "checked", "unknown"]
