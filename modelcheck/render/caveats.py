@@ -168,7 +168,7 @@ def list_gaps(
     yield from map(Fact, describe_reached_elsewhere(verdicts))
     yield from _list_open_properties(verdicts, columns)
     leader = verdicts[0].protocol.leader
-    if leader and leader.confirmed_by and all(verdict.answer is Answer.HOLDS for verdict in verdicts):
+    if leader and leader.confirmed_by and all(verdict.answer is not Answer.VIOLATED for verdict in verdicts):
         short = "one leader at a time"
         yield Fact("one leader at a time, which `oneleader prove` decides for generated nodes", short)
     if not any(exploration.answer is Answer.VIOLATED for exploration in explorations):

@@ -65,7 +65,9 @@ def describe_known_sizes(verdicts: Sequence[Verdict], walked: Sequence[Model]) -
         if not search.model.for_proofs:
             evidence = [search.answer is Answer.HOLDS, _has_safety(search), search.model.sizes in tested, True]
             grades[_name_cluster(search)] = max(grades.get(_name_cluster(search), 0), evidence.index(True))
-    conditions = describe_conditions([search for search in searches if grades.get(_name_cluster(search)) == 0])
+    passed = [search for search in searches if grades.get(_name_cluster(search)) == 0]
+    omissions = _list_omissions(passed, [*searches, *unstarted])
+    conditions = "; ".join(filter(None, (describe_conditions(passed), *omissions)))
     parts = []
     best = min(grades.values(), default=NOT_DECIDED)
     for grade in dict.fromkeys((best, *grades.values())):
@@ -75,6 +77,23 @@ def describe_known_sizes(verdicts: Sequence[Verdict], walked: Sequence[Model]) -
             remark = ", which the random walks left out"
         parts.append(f"{GRADES[grade]} for {join_words(sizes)}{remark}")
     return "" if best == NOT_DECIDED else "; ".join(parts)
+
+
+def _list_omissions(passed: Sequence[Exploration], searches: Sequence[Exploration]) -> Iterator[str]:
+    """Yield the properties that other sizes check, but that a size has passed without, as large ones do a `stays`."""
+    checked: dict[str, set[str]] = {}
+    for search in searches:
+        if not search.model.for_proofs:
+            for result in search.properties:
+                checked.setdefault(result.name, set()).add(_name_cluster(search))
+    ordered = sorted(passed, key=lambda search: search.model.sizes)
+    clusters = dict.fromkeys(_name_cluster(search) for search in ordered)
+    names_by_sizes: dict[str, list[str]] = {}
+    for name, own in checked.items():
+        if omitted := [cluster for cluster in clusters if cluster not in own]:
+            names_by_sizes.setdefault(join_words(merge_sizes(omitted)), []).append(name)
+    for sizes, names in names_by_sizes.items():
+        yield f"{join_words(names)}: not checked for {sizes}"
 
 
 def _has_safety(search: Exploration) -> bool:

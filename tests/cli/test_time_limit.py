@@ -37,6 +37,19 @@ from tests.support.commands import run_cli
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
 SPEC = SOUND[: SOUND.index("\ncheck ")] + "\ncheck small: 2, 3 nodes, term <= 1\ncheck large: 4 nodes, term <= 1\n"
+WAKING = """protocol waking
+process node:
+    awake: bool = false
+    timer alarm: 10 ms
+on start:
+    reset alarm
+on timeout alarm:
+    awake := true
+safety rung: awake implies not armed(alarm)
+stays kept with a quorum within 1 ms: awake
+check small: 3, 4 nodes
+check large: 5 nodes
+"""
 
 
 @pytest.fixture(autouse=True)
@@ -109,6 +122,21 @@ def test_unfinished_check_shows_what_is_known_about_each_size(stages):
     result = run_cli("check", "my.elect", "--jobs", "1")
     assert result.returncode == 3
     assert_golden(Path(__file__).with_name("golden") / "check_out_of_time.txt", result.stdout)
+
+
+def test_unfinished_check_names_what_a_finished_size_leaves_out(stages):
+    Path("my.elect").write_text(WAKING)
+    stages.slow = lambda _, subject: subject == "5 nodes"
+    result = run_cli("check", "my.elect", "--jobs", "1")
+    assert result.returncode == 3
+    assert "kept: not checked for 4 nodes" in result.stdout.splitlines()[-1]
+
+
+def test_unfinished_check_still_lists_one_leader_at_a_time_as_not_covered(stages):
+    stages.slow = lambda _, subject: subject == "3 nodes: a_leader_is_followed"
+    result = run_cli("check", "production", "--jobs", "1")
+    assert result.returncode == 3
+    assert "one leader at a time" in " ".join(result.stdout.split()).partition("Not covered:")[2]
 
 
 def interrupt():
