@@ -8,6 +8,8 @@ from oneleader.modelcheck.semantics.properties import FAILURE
 
 SAFETY_REASON = re.compile(r"(?P<sizes>[^:]+): (?P<name>\w+): violated(?P<steps> after \d+ steps?)?(?P<remark>; .*)?")
 LIVENESS_REASON = re.compile(r"(?P<sizes>\d[^:]*): (?P<name>\w+): (?P<explanation>.+)")
+PREDICATES = ("is lost ", "makes no progress ", "never settles ")
+"""How the explanations begin whose subject is the property."""
 
 
 def format_violation(reason: str) -> str:
@@ -18,6 +20,9 @@ def format_violation(reason: str) -> str:
     match = SAFETY_REASON.fullmatch(reason)
     if match is None:
         match = LIVENESS_REASON.fullmatch(reason)
-        return reason if match is None else f"{match['name']} fails with {match['sizes']}: {match['explanation']}"
+        if match is None:
+            return reason
+        subject = "it " if match["explanation"].startswith(PREDICATES) else ""
+        return f"{match['name']} fails with {match['sizes']}: {subject}{match['explanation']}"
     event = "a runtime error occurs" if match["name"] == FAILURE else f"{match['name']} fails"
     return f"{event}{match['steps'] or ''} with {match['sizes']}{match['remark'] or ''}"

@@ -14,6 +14,7 @@ from oneleader.modelcheck.render.violation import format_violation
         ("1 node: failure: violated after 1 step", "a runtime error occurs after 1 step with 1 node"),
         ("2 clients, 1 owner: small: violated; a remark", "small fails with 2 clients, 1 owner; a remark"),
         ("3 nodes: leads: a fair run never ends", "leads fails with 3 nodes: a fair run never ends"),
+        ("3 nodes: kept: is lost if a link breaks", "kept fails with 3 nodes: it is lost if a link breaks"),
         ("3 nodes: the time limit was reached at depth 4", "3 nodes: the time limit was reached at depth 4"),
     ],
 )
