@@ -37,6 +37,8 @@ SYNONYMS = {
     "--within": ("--nodes", "To set the cluster size, pass --nodes 3."),
     "--sizes": ("--nodes", "To set the cluster size, pass --nodes 3."),
     "--threads": ("--jobs", "To set the number of cores, pass --jobs N."),
+    "--pauses": ("--round-trips", "To test the timers against pauses, pass it to `oneleader compare`."),
+    "--zones": ("--round-trips", "Pass the round trip between zones as --round-trips, or use `oneleader compare`."),
 }
 """For a flag that only some commands have, the flag with the same purpose in others, and the advice to use that."""
 

@@ -34,6 +34,13 @@ def test_every_command_with_sizes_accepts_nodes() -> None:
     assert [name for name in sized if "--nodes" not in list_flags(name)] == []
 
 
+@pytest.mark.parametrize("option", [("--pauses", "300ms"), ("--zones", "1,1,1")], ids=" ".join)
+def test_check_refers_an_option_for_a_deployment_to_compare(option: tuple[str, str]) -> None:
+    result = run_cli("check", "raft", "--round-trips", "12ms", *option)
+    assert (result.returncode, "`oneleader compare`" in result.stderr) == (BAD_INPUT, True)
+    assert option[0] in list_flags("compare")
+
+
 def test_every_command_with_a_status_line_accepts_no_progress() -> None:
     assert [name for name in ACTIVITIES if "--no-progress" not in list_flags(name)] == []
 
