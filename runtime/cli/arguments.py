@@ -50,7 +50,12 @@ def parse_node(name: str, process: Process[Any, Any], line: list[str]) -> argpar
     )
     version = f"{process.protocol}, spec {process.spec_sha256[:12]}, runtime {RUNTIME_VERSION}"
     parser.add_argument("--version", action="version", version=version)
-    return parser.parse_args(line)
+    options, unknown = parser.parse_known_args(line)
+    if unknown and options.config is not None and not Path(options.config).exists():
+        parser.error(f"`{options.config}` is neither a subcommand nor a file; `{name} --help` lists the subcommands")
+    if unknown:
+        parser.error(f"unrecognized arguments: {' '.join(unknown)}")
+    return options
 
 
 def parse_run(name: str, line: list[str]) -> tuple[argparse.Namespace, Command]:

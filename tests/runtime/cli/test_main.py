@@ -163,3 +163,15 @@ def test_signal_during_startup_does_not_stop_the_node(how: signal.Signals, runs_
             assert any("is listening on" in logged for logged in node.stderr)
         finally:
             node.kill()
+
+
+@pytest.mark.parametrize(("first", "blamed"), [("status", "`status`"), ("node.toml", "other.toml")])
+def test_unknown_subcommand_is_blamed_instead_of_its_configuration(
+    first: str, blamed: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("node.toml").touch()
+    with pytest.raises(SystemExit) as ended:
+        main({"node": PROCESS}, [first, "other.toml"])
+    assert ended.value.code == BAD_CONFIG
+    assert blamed in capsys.readouterr().err
