@@ -412,8 +412,10 @@ def cluster_of(
         bootstrap: The nodes' setting `bootstrap`. With it, they compare member lists and rejoin as real nodes do.
 
     Raises:
-        ValueError: `bootstrap` is given for a spec with several process types.
+        ValueError: `bootstrap` is not "all", or is given for a spec with several process types.
     """
+    if bootstrap not in (None, "all"):
+        raise ValueError(f'bootstrap: the simulator does not support {bootstrap!r}. Pass "all" instead')
     if bootstrap is not None and len(processes) > 1:
         raise ValueError("bootstrap: the simulator supports this only for one process type")
     random = Random(seed)

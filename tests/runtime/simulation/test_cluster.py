@@ -228,3 +228,9 @@ def test_restarted_follower_does_not_vote_during_leader_lease(seed: int) -> None
         cluster.start(other)
         cluster.run(0.05, lambda: len(cluster.confirmed_leaders()) > 1)
         assert len(cluster.confirmed_leaders()) <= 1
+
+
+@pytest.mark.parametrize("bootstrap", ["quorum", "command"])
+def test_first_start_that_is_not_simulated_is_refused(bootstrap):
+    with pytest.raises(ValueError, match=bootstrap):
+        cluster_of({"node": PRODUCTION}, {"node": 3}, 1, bootstrap=bootstrap)
