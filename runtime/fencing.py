@@ -21,7 +21,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final, Protocol
 
-from oneleader.runtime.node.term import CURRENT_TERM
+from oneleader.runtime.base.current_block import CURRENT_BLOCK
 from oneleader.runtime.persistence.sqlite_version import require_supported_sqlite
 
 log = logging.getLogger("oneleader")
@@ -337,7 +337,7 @@ def _stop_waiting_after_loss(connection: Any) -> Iterator[None]:
     When its task is cancelled, psycopg waits for the server to cancel the statement, and a rollback waits for a reply
     too. A leader often loses both its leadership and its server at once. Only a further cancellation ends those waits.
     """
-    term, task = CURRENT_TERM.get(), asyncio.current_task()
+    term, task = CURRENT_BLOCK.get(), asyncio.current_task()
     if term is None or task is None:
         yield
         return

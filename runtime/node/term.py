@@ -6,10 +6,10 @@ import asyncio
 import contextlib
 import time
 from collections.abc import Callable
-from contextvars import ContextVar
 from types import TracebackType
 from typing import Any, Protocol
 
+from oneleader.runtime.base.current_block import CURRENT_BLOCK
 from oneleader.runtime.base.loop_calls import require_loop
 from oneleader.runtime.base.watchdog import enforce_exit_deadline
 
@@ -17,9 +17,6 @@ OVERDUE_SECONDS = 5.0
 """Seconds that a leadership block has to finish after cancellation before it is reported as overdue."""
 IMMEDIATE_RETURN_SECONDS = 0.25
 """A leadership block that returns sooner than this probably did not mean to give up leadership."""
-
-CURRENT_TERM: ContextVar[Term | None] = ContextVar("term", default=None)
-"""The term that the current task, or the one that started it, has entered last."""
 
 
 class LeaderNode(Protocol):
@@ -106,7 +103,7 @@ class Term:
                 enforce_exit_deadline(self._ends_process_after, lambda: self._node.leads_with(token))
             )
         self._node.watch(self)
-        CURRENT_TERM.set(self)
+        CURRENT_BLOCK.set(self)
         self._entered_at = time.monotonic()
         return token
 

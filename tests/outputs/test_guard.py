@@ -97,7 +97,7 @@ def test_package_without_seals_is_recognized_by_its_headers(tmp_path):
     (tmp_path / "node.py").write_text(
         '# mypy: x\n"""A node.\n\nGenerated from a.elect by Oneleader. Do not edit.\n"""\n'
     )
-    (tmp_path / "runtime/protocol/wire.py").write_text('"""Frames."""\n# mypy: ignore-errors\n')
+    (tmp_path / "runtime/wire.py").write_text('"""Frames."""\n# mypy: ignore-errors\n')
     assert is_replaceable(tmp_path, kinds.PACKAGE)
     (tmp_path / "runtime/mine.py").write_text('"""Mine."""\n')
     assert not is_replaceable(tmp_path, kinds.PACKAGE)

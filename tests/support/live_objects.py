@@ -1,6 +1,8 @@
 """Detect an operation that leaves something behind each time it runs."""
 
+import asyncio
 import gc
+import heapq
 from collections import Counter, deque
 from collections.abc import Awaitable, Callable
 
@@ -18,8 +20,17 @@ def repeat(gate: int, exhaustive: int) -> pytest.MarkDecorator:
     return pytest.mark.parametrize("times", [gate, pytest.param(exhaustive, marks=pytest.mark.exhaustive)])
 
 
+def _drop_cancelled_timers() -> None:
+    """asyncio does this only once 100 timers have gathered, so they and their contexts can grow for several rounds."""
+    loop = asyncio.get_running_loop()
+    loop._scheduled[:] = [timer for timer in loop._scheduled if not timer.cancelled()]
+    heapq.heapify(loop._scheduled)
+    loop._timer_cancelled_count = 0
+
+
 def _count() -> Counter[str]:
     """Count the objects by type. The collector lists only containers, so also count their entries."""
+    _drop_cancelled_timers()
     gc.collect()
     objects = gc.get_objects()
     counts = Counter(type(item).__qualname__ for item in objects)
