@@ -8,7 +8,7 @@ from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.random_runs import walks
 from oneleader.modelcheck.search.random_runs.timely_runs import iter_timely_results
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope, plan_timely_runs
-from oneleader.spec.builtin import list_builtin_specs
+from oneleader.spec.builtin import PROTOCOLS, list_builtin_specs
 from tests.cli.elections import BROKEN, SOUND
 from tests.cli.entry_points import collect_statuses
 from tests.compiler import needs_compiler
@@ -21,7 +21,7 @@ BUGS = [*sorted((ROOT / "spec/broken").glob("*.elect")), *SPECS, *sorted(LIVENES
 FIXES = sorted(filter(None, map(find_fix, [*SPECS, *LIVENESS_BUGS.rglob("*.elect")])))
 EXAMPLES = sorted(ROOT.glob("docs/examples/*/*.elect"))
 CORRECT = {
-    **{path.stem: path.read_text("utf-8") for path in (*list_builtin_specs().values(), *EXAMPLES, *FIXES)},
+    **{path.stem: path.read_text("utf-8") for path in (*list_builtin_specs(PROTOCOLS).values(), *EXAMPLES, *FIXES)},
     **{f"recipe-{name}": edit_production(name) for name in RECIPES},
 }
 BUILDERS = ("generate", "api.generate", "bundle", "run")
