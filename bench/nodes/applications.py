@@ -80,7 +80,7 @@ class Cluster:
 
 
 def open_cluster(example: str, directory: Path, settings: str = "") -> contextlib.closing[Cluster]:
-    return contextlib.closing(Cluster(EXAMPLES / example / "app.py", directory, settings))
+    return contextlib.closing(Cluster(EXAMPLES / example / "app.py", directory, f"tokens-above = 0\n{settings}"))
 
 
 def run_log_store(cluster: Cluster, rounds: int) -> dict[str, int]:

@@ -78,6 +78,8 @@ def _describe_mismatch(
         sentences = [f"invalid arguments for {name}: {arguments}", _describe_inputs(process)]
     if takes_any_number(process, name):
         sentences.append("A nat is an integer from 0 to 2^63 - 1")
+        if any(isinstance(value, int) and value >= NATURALS.stop for value in arguments):
+            sentences.append("If the value contains a fencing token, start the cluster with `tokens-above = 0`")
     if any(isinstance(accepted[0], str | tuple) for accepted in process.arguments.get(name, ())):
         sentences.append(f"Pass a process by {process_form}")
     if any(isinstance(accepted[0], tuple) for accepted in process.arguments.get(name, ())):

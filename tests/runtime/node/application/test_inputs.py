@@ -53,6 +53,11 @@ def test_values_of_every_type_come_back_as_immutable_outputs(election):
         outputs.marks["node1"] = 0
 
 
+def test_value_that_a_token_may_have_overflowed_names_the_setting(election):
+    with pytest.raises(ValueError, match="tokens-above"):
+        election.inputs.flushed(1_800_000_000_000_000 << 32)
+
+
 def test_invalid_calls_list_the_inputs_and_change_nothing(election):
     before = election.snapshot().outputs
     calls = [("flushed", value) for value in (2**63, -1, True, 1.0, "1", None)]
