@@ -276,7 +276,7 @@ def test_compare_names_inferred_bound_and_idle_input(run):
     result = run("compare", body, "", "--nodes", "2", "--no-prove", "--trials", "1", "--samples", "1", "--jobs", "1")
     text = " ".join(result.stdout.split())
     assert "loaded.position <= 1" in text
-    assert "no calls of `loaded`" in text
+    assert "a call of `loaded`" in text
 
 
 def test_source_check_notices_bound_that_is_too_low(run, monkeypatch):

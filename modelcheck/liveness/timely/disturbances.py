@@ -12,7 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from random import Random
 from statistics import median_low
-from typing import NamedTuple
+from typing import NamedTuple, assert_never
 
 from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state
 from oneleader.modelcheck.liveness.results import Disturbance, DisturbanceCount
@@ -258,3 +258,5 @@ def _disturb(experiment: Experiment, disturbance: Disturbance, run: DisturbedRun
             return experiment.delay_old_leader(run, leader)
         case Disturbance.SLOW_FAILOVER:
             return experiment.fail_over_slowly(run, leader)
+        case _:
+            assert_never(disturbance)

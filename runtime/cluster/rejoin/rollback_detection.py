@@ -17,7 +17,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Final
+from typing import Final, assert_never
 
 import msgspec
 
@@ -146,6 +146,8 @@ class Ages:
                     with suppress(StorageError):  # the peer will report it again after a restart
                         self._persist({}, self._record.age, peer)
                     self._rejoin_or_stop(peer)
+            case _:
+                assert_never(note)
 
     def _check_peer_age(self, peer: Name, age: Age) -> None:
         previous = self._peer_ages.get(peer, age)

@@ -40,5 +40,5 @@ def test_report_names_the_input_of_a_proof() -> None:
 
 def test_earlier_report_may_say_less_but_not_more() -> None:
     computed = [("1", "1", "1", "1")]
-    _adopt_weaker_figures([("unknown", "at least 1", "at least 2", "2")], computed)
+    _adopt_weaker_figures([("unknown", "at least 1", "at least 2", "2")], computed, overlooks_leader=False)
     assert computed == [("unknown", "at least 1", "1", "1")]
