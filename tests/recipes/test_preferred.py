@@ -6,7 +6,7 @@ import contextlib
 import pytest
 
 from oneleader import api
-from oneleader.runtime.supervision import work_backoff
+from oneleader.runtime.hosting.supervision import work_backoff
 from tests.compiler import needs_compiler
 from tests.recipes.recipes_support import edit_production
 from tests.runtime.testing.edited_support import run_scene

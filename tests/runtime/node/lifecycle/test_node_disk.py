@@ -14,8 +14,8 @@ from oneleader import AsyncElection
 from oneleader.generated.production.node import PROCESS
 from oneleader.runtime.hosting.metrics import metrics_of
 from oneleader.runtime.hosting.supervision import standby
+from oneleader.runtime.node import api as node_module
 from oneleader.runtime.node.api import NodeFailedError, open_node
-from oneleader.runtime.node.api import api as node_module
 from oneleader.runtime.node.lifecycle import node_disk
 from oneleader.runtime.node.observability import slow_writes
 from oneleader.runtime.persistence.database import FieldWriter
