@@ -1,4 +1,4 @@
-"""Check a spec briefly before a node is built from it, under the faults that real nodes always have."""
+"""Check a spec briefly for a command that must not pass a bug, above all before a node is built from it."""
 
 from __future__ import annotations
 
@@ -55,7 +55,13 @@ class Vetting:
 
 
 def vet(
-    protocol: Protocol, spec: str, run: RunContext, deployed: Sequence[tuple[int, ...]] = (), *, is_quick: bool = False
+    protocol: Protocol,
+    spec: str,
+    run: RunContext,
+    deployed: Sequence[tuple[int, ...]] = (),
+    *,
+    is_quick: bool = False,
+    adds_faults: bool = True,
 ) -> Vetting:
     """Look for a violation as `check` does, but within a budget, and with restarts and lost messages.
 
@@ -64,13 +70,14 @@ def vet(
         spec: The argument that names it on the command line.
         run: The context of the command.
         deployed: The sizes that are known to be used, besides those of the checks.
-        is_quick: Whether to run only the first check, for a command that accepts a violation.
+        is_quick: Whether to run only the first check, for a command that does not rely on the result.
+        adds_faults: Whether to add those faults, which real nodes always have.
 
     Raises:
         InputError: A check cannot run.
     """
     checks = protocol.checks or (derive_check(protocol),)
-    added = _add_real_faults(protocol, checks)
+    added = _add_real_faults(protocol, checks) if adds_faults else Options()
     if added == Options() and is_correct_built_in(protocol.name, protocol.source.text):
         return Vetting(Table(protocol), is_safe=True)  # The tests confirm that `check` finds nothing.
     default = build_default_options(ScheduleProver(), run.jobs)

@@ -54,7 +54,6 @@ def test_no_entry_point_passes_a_known_bug(text, tmp_path):
 def test_no_entry_point_rejects_a_correct_spec(name, tmp_path):
     """An entry point may not support a spec, and a proof may be unfinished, but `check` supports and decides all."""
     statuses = collect_statuses(CORRECT[name], tmp_path, nodes=3)
-    print(statuses)
     assert [statuses[entry] for entry in ("check", "api.check", "explorer")] == [0, 0, 0]
     assert {entry for entry, status in statuses.items() if status == 1} <= set(BUILDERS if name in FRAGILE else ())
 

@@ -2,8 +2,10 @@
 
 import pytest
 
+from oneleader import api
+from oneleader.api import comparing
 from oneleader.modelcheck.base import budgets
-from tests.cli.elections import BROKEN, SOUND
+from tests.cli.elections import BROKEN, SOUND, edit
 from tests.cli.entry_points import collect_statuses
 from tests.compiler import needs_compiler
 
@@ -33,3 +35,13 @@ def test_every_entry_point_fails_for_each_kind_of_violation(kind, tmp_path):
     # A comparison measures no coverage, and cannot rule out an election beyond its bounds.
     assert statuses == dict.fromkeys(statuses, 1) | ({"compare": 3} if kind == "never-elects" else {})
     assert not any((tmp_path / name).exists() for name in ("elector", "package", "dist"))
+
+
+@pytest.mark.usefixtures("few_steps", "reused_results")
+def test_a_plain_comparison_fails_for_a_checked_size_that_it_does_not_compare(monkeypatch):
+    monkeypatch.setattr(comparing, "DEFAULT_NODES", (3,))
+    text = edit(("check quick: 3 nodes", "check quick: 2, 3 nodes"))
+    protocol = api.parse(text + "safety crowded: role == leader implies size(node) > 2\n")
+    plain, requested = (api.compare(protocol, nodes=nodes, trials=20, samples=2, prove=False) for nodes in (None, [3]))
+    assert [(cell.name, cell.size) for cell in plain.table.violations] == [("crowded", (2,))]
+    assert (plain.exit_status, plain.to_json()["exit_status"], requested.exit_status) == (1, 1, 0)

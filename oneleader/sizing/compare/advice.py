@@ -26,7 +26,7 @@ def recommend(comparison: Comparison) -> str:
     sizes = comparison.all_sizes
     if not all(size.tolerance.is_exact and size.has_safety_answer for size in sizes):
         return ""
-    if any(size.explored.answer is Answer.VIOLATED or size.tolerance.split_brain for size in sizes):
+    if comparison.is_violated or any(size.tolerance.split_brain for size in sizes):
         return ""
     if is_refuted_by_trials(comparison):
         return ""

@@ -60,6 +60,7 @@ def list_warnings(comparison: Comparison) -> list[str]:
     for size in (size for size in comparison.of_sizes if size.problem):
         unmeasured.setdefault(size.problem, []).append(format_size(comparison.protocol, size))
     return [
+        *filter(None, [comparison.check_problem]),
         *(line for size in comparison.all_sizes for line in _list_size_warnings(comparison.protocol, size)),
         *(
             f"The figures assume that some node may lead. They leave out the states in which `{claim}` asks for no "

@@ -8,6 +8,7 @@ from dataclasses import replace
 from oneleader.modelcheck.fault_tolerance.excuses import Excuse
 from oneleader.modelcheck.liveness.models.needs import Need, merge_needs
 from oneleader.modelcheck.liveness.results import TimelyResult
+from oneleader.modelcheck.search.table import Cell
 from oneleader.modelcheck.search.verdict import Answer, collect_needs
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
@@ -151,6 +152,14 @@ class Comparison:
     timers: TimerAdvice | None = None
     is_stopped: bool = False
     """Whether a safety violation has ended the comparison, which then has no placements and no trials."""
+    failed_check: tuple[Cell, ...] = ()
+    """The violations that only the spec's first check has found, such as one with fewer nodes than were compared."""
+    check_problem: str = ""
+    """A description of them, with the command that shows the run."""
+
+    @property
+    def is_violated(self) -> bool:
+        return bool(self.failed_check) or any(size.explored.answer is Answer.VIOLATED for size in self.all_sizes)
 
     @property
     def all_sizes(self) -> tuple[SizeResult, ...]:

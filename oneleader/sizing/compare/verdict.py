@@ -25,7 +25,8 @@ def tabulate_comparison(comparison: Comparison) -> Table:
     protocol, sizes = comparison.protocol, comparison.all_sizes
     checked = (cell for size in sizes for cell in _list_properties(protocol, size, comparison.assumptions.within))
     elections = (_judge_elections(comparison, column) for column in list_columns(comparison))
-    return merge_tables(join_cases(protocol, checked), join_cases(protocol, elections))
+    failed = Table(protocol, comparison.failed_check)
+    return merge_tables(join_cases(protocol, checked), join_cases(protocol, elections), failed)
 
 
 def _list_properties(protocol: Protocol, size: SizeResult, bounds: str) -> Iterator[Cell]:
