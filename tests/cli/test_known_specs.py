@@ -27,6 +27,10 @@ CORRECT = {
 BUILDERS = ("generate", "api.generate", "bundle", "run")
 FRAGILE = ("ring", "bully_timed", "curator_selector", "hosted_lock", "viewstamped")
 """These specs do not survive the restarts and the lost messages that a real node has, so no node is built from them."""
+SHORT_QUEUES = ("etcd_election", "curator_latch")
+"""These specs model one waiting client, so they support only two."""
+FINITE = ("job_claim", "hosted_lock")
+"""These specs stop granting on purpose, and `compare` is right to say that they cannot always elect a leader."""
 
 
 def list_cases(texts, *arguments):
@@ -53,9 +57,10 @@ def test_no_entry_point_passes_a_known_bug(text, tmp_path):
 @pytest.mark.parametrize("name", CORRECT)
 def test_no_entry_point_rejects_a_correct_spec(name, tmp_path):
     """An entry point may not support a spec, and a proof may be unfinished, but `check` supports and decides all."""
-    statuses = collect_statuses(CORRECT[name], tmp_path, nodes=3)
+    statuses = collect_statuses(CORRECT[name], tmp_path, nodes=2 if name in SHORT_QUEUES else 3)
     assert [statuses[entry] for entry in ("check", "api.check", "explorer")] == [0, 0, 0]
-    assert {entry for entry, status in statuses.items() if status == 1} <= set(BUILDERS if name in FRAGILE else ())
+    justified = {*(BUILDERS if name in FRAGILE else ()), *(["compare"] if name in FINITE else ())}
+    assert {entry for entry, status in statuses.items() if status == 1} <= justified
 
 
 @pytest.mark.parametrize(("text", "seeds"), [pytest.param(SOUND, [2], id="small"), *list_cases(CORRECT, range(1, 6))])

@@ -160,7 +160,7 @@ def _strip_times(value: Any) -> Any:
     "asked",
     [
         ("simulate", "raft", "--runs", "4", "--seconds", "3"),
-        ("tune", "raft", "--start", "150 ms", "--spread", "150 ms", "--heartbeat", "50 ms"),
+        ("tune", "raft", "--start", "600 ms", "--spread", "150 ms", "--heartbeat", "50 ms"),
         ("compare", "raft", "--nodes", "3", "--trials", "10"),
     ],
     ids=lambda asked: asked[0],

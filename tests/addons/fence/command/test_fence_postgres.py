@@ -6,6 +6,7 @@ import contextlib
 import json
 import signal
 import subprocess
+import sys
 import threading
 from collections.abc import Iterator
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -112,7 +113,7 @@ def test_stale_leader_write_is_rejected_and_logged(server: Path, tmp_path: Path)
 def test_paused_leader_cannot_write_after_its_successor(server: Path, tmp_path: Path) -> None:
     """With sidecars that elect by the spec's own lock service. A host is its sidecar, its proxy, and psql."""
     # Otherwise each sidecar would generate and verify it.
-    get_cached_package(load(list_builtin_specs()["lease"])[0], "lease")
+    package = get_cached_package(load(list_builtin_specs()["lease"])[0], "lease")
     direct = Writer(server)
     direct.ask(f"{TABLE}; TRUNCATE written")
     direct.ask(build_fence_sql(["written"], "hosts").rstrip(";\n"))
@@ -139,6 +140,9 @@ def test_paused_leader_cannot_write_after_its_successor(server: Path, tmp_path: 
             said = [[line for line in log.read_text().splitlines() if "this host" in line] for log in logs[:2]]
             return [host for host, lines in enumerate(said) if lines and "is the leader" in lines[-1]]
 
+        eventually(lambda: "`init`" in (tmp_path / "lock_service1.sidecar").read_text())
+        init = sys.executable, "-m", "elector", "init", tmp_path / "lock_service1.toml"
+        subprocess.run(init, cwd=package, check=True)
         eventually(lambda: leading() or None)
         (first,) = leading()
         second = 1 - first
