@@ -10,6 +10,7 @@ from statistics import median_low
 
 from oneleader.modelcheck.liveness.results import OutageTimes, TimelyResult
 from oneleader.modelcheck.semantics.pace import Pace
+from oneleader.spec.analysis.renewal import find_heartbeat_timer
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property, Protocol
 
@@ -82,8 +83,6 @@ def find_lapsing_lease(protocol: Protocol, pace: Pace) -> int | None:
     leader = protocol.leader
     if leader is None or leader.confirmed_by is None or not (pace.delays or pace.timers):
         return None
-    from oneleader.modelcheck.proof.trusted.runtime_models.roles import find_heartbeat_timer
-
     timers = protocol.kind(leader.kind).timers
     durations = {timer.name: pace.get_duration(timer.name, (timer.low, timer.high)) for timer in timers}
     lease, heartbeat = durations[leader.confirmed_by.timer][0], find_heartbeat_timer(protocol)

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING
 
 from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
-from oneleader.modelcheck.proof.trusted.runtime_models.roles import find_heartbeat_timer
 from oneleader.modelcheck.render.outages import format_time
 from oneleader.modelcheck.search.outage_figures import find_lapsing_lease, summarize_outages
 from oneleader.report.environment import choose_column, describe_pace
@@ -23,6 +22,7 @@ from oneleader.report.phrases import (
     name_leadership,
 )
 from oneleader.runtime.configuration.lease_terms import DEFAULT_CLEANUP_SECONDS, DEFAULT_CLOCK_DRIFT, LeaseTerms
+from oneleader.spec.analysis.renewal import find_heartbeat_timer
 from oneleader.spec.protocol import Fault, FaultKind
 
 if TYPE_CHECKING:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from oneleader.spec.protocol import Broadcast, Handler, OnMessage, OnTimeout, Protocol, Reset, Send
+from oneleader.spec.protocol import Broadcast, Handler, OnMessage, OnTimeout, Protocol, Reset, Send, Timer
 from oneleader.spec.traversal import find_nodes, list_bodies, walk_with_callees
 
 
@@ -42,6 +42,26 @@ def find_other_timers(protocol: Protocol, kind: str) -> tuple[str, ...]:
     }
     renewing = {timer for timer, sent in requests.items() if replies & _find_replies(protocol, sent)}
     return tuple(timer for timer, sent in requests.items() if (timer not in renewing if renewing else not sent))
+
+
+def find_heartbeat_timer(protocol: Protocol) -> Timer | None:
+    """Return the shortest timer at which a leader asks for confirmation, if there is one."""
+    leader = protocol.leader
+    if leader is None or leader.confirmed_by is None:
+        return None
+    heartbeats = set(list_answered(protocol, leader.confirmed_by.message))
+    timers = (
+        timer
+        for timer in protocol.kind(leader.kind).timers
+        if heartbeats & _find_sent(protocol, _list_timeout_handlers(protocol, leader.kind, timer.name))
+    )
+    return min(timers, key=lambda timer: timer.high, default=None)
+
+
+def list_answered(protocol: Protocol, answer: str) -> list[str]:
+    """Return the messages whose handlers can send the message `answer`."""
+    answering = (handler.event for handler in protocol.handlers if answer in _find_sent(protocol, [handler]))
+    return list(dict.fromkeys(event.message for event in answering if isinstance(event, OnMessage)))
 
 
 def _list_timeout_handlers(protocol: Protocol, kind: str, timer: str) -> list[Handler]:

@@ -39,7 +39,6 @@ from oneleader.modelcheck.proof.trusted.runtime_models.gaps import Gap, Query, U
 from oneleader.modelcheck.proof.trusted.runtime_models.roles import (
     ElectionRoles,
     find_token_parameter,
-    list_answered,
     list_stored,
 )
 from oneleader.modelcheck.proof.trusted.runtime_models.spec_queries import (
@@ -56,6 +55,7 @@ from oneleader.modelcheck.proof.trusted.runtime_models.spec_step import NodeStat
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec import protocol as ir
+from oneleader.spec.analysis.renewal import list_answered
 from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import Fault, FaultKind, Protocol
 from oneleader.spec.traversal import contains_node, find_reads, list_operands, walk_nodes, walk_with_callees

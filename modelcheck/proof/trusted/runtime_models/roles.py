@@ -129,25 +129,6 @@ def find_token_variable(protocol: Protocol) -> str:
     return token.variable if isinstance(token, ir.Read) else ""
 
 
-def list_answered(protocol: Protocol, answer: str) -> list[str]:
-    """Return the messages whose handlers can send the message `answer`."""
-    answering = (handler.event for handler in protocol.handlers if _sends(protocol, handler, answer))
-    return list(dict.fromkeys(event.message for event in answering if isinstance(event, ir.OnMessage)))
-
-
-def find_heartbeat_timer(protocol: Protocol) -> ir.Timer | None:
-    """Return the shortest timer at which a leader asks for confirmation, if there is one."""
-    leader = protocol.leader
-    if leader is None or leader.confirmed_by is None:
-        return None
-    heartbeats = list_answered(protocol, leader.confirmed_by.message)
-    sending = [
-        handler.event for handler in protocol.handlers if any(_sends(protocol, handler, name) for name in heartbeats)
-    ]
-    timers = (timer for timer in protocol.kind(leader.kind).timers if ir.OnTimeout(timer.name) in sending)
-    return min(timers, key=lambda timer: timer.high, default=None)
-
-
 def find_token_parameter(protocol: Protocol, message: str, term: str = "") -> int:
     """Return the position of the token in a message. Raises UnmetError.
 
@@ -221,13 +202,6 @@ def _may_assign(node: object, variable: str, values: Sequence[object]) -> bool:
     if not isinstance(node, ir.Assign) or node.variable != variable:
         return False
     return any(constant.value in values for constant in find_nodes(node.value, ir.Constant))
-
-
-def _sends(protocol: Protocol, handler: ir.Handler, message: str) -> bool:
-    return any(
-        isinstance(node, ir.Send | ir.Broadcast) and node.message == message
-        for node in _walk_handler(protocol, handler)
-    )
 
 
 def _walk_handler(protocol: Protocol, code: object) -> Iterator[object]:

@@ -15,7 +15,6 @@ from oneleader.modelcheck.proof.trusted.runtime_models.roles import (
     Flags,
     find_token_parameter,
     find_token_variable,
-    list_answered,
 )
 from oneleader.modelcheck.proof.trusted.runtime_models.spec_step import (
     Arguments,
@@ -25,6 +24,7 @@ from oneleader.modelcheck.proof.trusted.runtime_models.spec_step import (
     disjoin,
     unite,
 )
+from oneleader.spec.analysis.renewal import list_answered
 
 
 class Requirement(NamedTuple):
