@@ -1,4 +1,4 @@
-# Needs python3 (3.11 or newer), make and a C compiler; everything else is set up in .venv.
+# Needs python3 (3.14 or newer), make and a C compiler; everything else is set up in .venv.
 PYTHON ?= $(shell .ci/find-python 2>/dev/null || echo python3)
 VENV   := .venv
 BIN    := $(VENV)/bin
@@ -35,8 +35,8 @@ help:
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-10s %s\n", $$1, $$2 }' Makefile
 
 $(VENV)/bin/python:
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' \
-	    || { echo "oneleader needs Python 3.11 or newer; say which with: make PYTHON=python3.11" >&2; exit 1; }
+	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 14))' \
+	    || { echo "oneleader needs Python 3.14 or newer; say which with: make PYTHON=python3.14" >&2; exit 1; }
 	@echo "Creating a virtual environment in $(VENV)/"
 	@$(progress); $(PYTHON) -m venv $(VENV) \
 	    || { rm -rf $(VENV); echo "$(PYTHON) cannot make a virtual environment (on Debian: apt install python3-venv)" >&2; exit 1; }
@@ -139,8 +139,7 @@ bench: $(DEV) ## benchmark search and proofs against other tools (needs rumur, s
 lock: ## update the versions pinned in constraints.txt
 	rm -rf build/lock && $(PYTHON) -m venv build/lock
 	build/lock/bin/python -m pip --disable-pip-version-check install --quiet --editable '.[dev,cluster,compiler]'
-	{ grep '[#;]' constraints.txt; build/lock/bin/python -m pip freeze --exclude-editable \
-	    $$(sed -n 's/^\(.*\)==.*;.*/--exclude \1/p' constraints.txt); } > build/constraints.txt
+	{ grep '^#' constraints.txt; build/lock/bin/python -m pip freeze --exclude-editable; } > build/constraints.txt
 	mv build/constraints.txt constraints.txt
 	rm -rf build/lock
 

@@ -16,17 +16,17 @@ from oneleader.spec.control_characters import replace_controls
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
-REQUIRES = "msgspec>=0.19"
+REQUIRES = "msgspec>=0.20"
 EXTRAS = {
     "certificates": "cryptography>=42",
     "metrics": "prometheus-client>=0.20",
-    "uvloop": "uvloop>=0.19",
+    "uvloop": "uvloop>=0.22.1",
     **dict.fromkeys(("etcd", "kubernetes", "consul"), "httpx>=0.27"),
-    "postgresql": "psycopg[binary]>=3.2.4",
+    "postgresql": "psycopg[binary]>=3.2.10",
     "zookeeper": "kazoo>=2.11,<3",
 }
 """The optional dependencies of a node, by extra."""
-PYTHON = ">=3.11"
+PYTHON = ">=3.14"
 MARKDOWN_SYNTAX = re.compile(r"[\\`*_\[\]<>&|~$#]|^[-+]")
 MAX_SUMMARY_CHARACTERS = 200
 NAME = re.compile(r"[A-Za-z][A-Za-z0-9]*([._-][A-Za-z0-9]+)*")
