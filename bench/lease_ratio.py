@@ -184,7 +184,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
 def _parse_milliseconds(text: str) -> int:
     try:
         length = Fraction(text) * 1000
-    except (ValueError, ZeroDivisionError):
+    except ValueError, ZeroDivisionError:
         raise argparse.ArgumentTypeError(f"`{text}` is not a number of seconds") from None
     if length.denominator != 1 or length <= 0:
         raise argparse.ArgumentTypeError(f"`{text}` is not a positive whole number of milliseconds")

@@ -9,13 +9,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import KW_ONLY, MISSING, Field, FrozenInstanceError, dataclass, field, fields, is_dataclass
 from operator import attrgetter
-from typing import Any, NoReturn, TypeVar, dataclass_transform
-
-T = TypeVar("T")
+from typing import Any, NoReturn, dataclass_transform
 
 
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))
-def immutable(cls: type[T]) -> type[T]:
+def immutable[T](cls: type[T]) -> type[T]:
     """Turn a class into a dataclass that behaves like one with `frozen=True`."""
     if _needs_standard_constructor(cls):
         return dataclass(frozen=True)(cls)

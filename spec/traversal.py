@@ -9,14 +9,11 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import fields, is_dataclass, replace
 from itertools import chain
 from types import UnionType
-from typing import Any, TypeVar, assert_never, get_args
+from typing import Any, assert_never, get_args
 
 from oneleader.spec import protocol as ir
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Span
-
-NodeT = TypeVar("NodeT")
-CalleeT = TypeVar("CalleeT", ir.Definition, ir.Procedure)
 
 
 class _FieldNameCache(dict[type, tuple[str, ...] | None]):
@@ -68,7 +65,7 @@ def _iter_nodes(root: object) -> Iterator[object]:
                 stack.append(value)
 
 
-def find_nodes(root: object, node_type: type[NodeT]) -> Iterator[NodeT]:
+def find_nodes[NodeT](root: object, node_type: type[NodeT]) -> Iterator[NodeT]:
     """Yield the nodes of one type in preorder."""
     return (node for node in walk_nodes(root) if isinstance(node, node_type))
 
@@ -172,7 +169,7 @@ def list_operands(statement: ir.Statement) -> list[ir.Expression]:
             assert_never(statement)
 
 
-def sort_callees_first(declarations: Sequence[CalleeT]) -> list[CalleeT]:
+def sort_callees_first[CalleeT: (ir.Definition, ir.Procedure)](declarations: Sequence[CalleeT]) -> list[CalleeT]:
     """Return definitions or procedures in declaration order, except that each comes after those that it calls."""
     by_name = {declaration.name: declaration for declaration in declarations}
     ordered: dict[str, CalleeT] = {}

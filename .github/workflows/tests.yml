@@ -25,7 +25,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.12", "3.13", "3.14", "3.15"]
+        python: ["3.14", "3.15"]
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
@@ -47,7 +47,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version-file: .python-version
           cache: pip
           cache-dependency-path: constraints.txt
       - run: make test
@@ -87,7 +87,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version-file: .python-version
       - run: make full SEED="$SEED" ARGS="--shard $SHARD"
 
   external:
@@ -102,7 +102,7 @@ jobs:
       SEED: ${{ needs.seed.outputs.seed }}
       SHARD: ${{ matrix.shard }}/${{ strategy.job-total }}
     container:
-      image: python:3.11-bookworm # the package names in .ci/install-tools are Debian 12's
+      image: python:3.14-bookworm # the package names in .ci/install-tools are Debian 12's
       options: --init --privileged --shm-size 2g # for network namespaces, disk images and Ray
     steps:
       - uses: actions/checkout@v5

@@ -107,7 +107,7 @@ def _look_up(output: str, key: str) -> object:
         value = json.loads(output)
         for part in key.split("."):
             value = value[int(part) if part.isdigit() else part]
-    except (json.JSONDecodeError, LookupError):
+    except json.JSONDecodeError, LookupError:
         return None
     return value
 

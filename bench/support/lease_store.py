@@ -44,7 +44,7 @@ class Store:
             while line := await reader.readline():
                 self._take(msgspec.json.decode(line, type=Write))
                 writer.write(b"\n")
-        except (ConnectionError, msgspec.DecodeError):
+        except ConnectionError, msgspec.DecodeError:
             pass  # the client was killed
         finally:
             self.connected -= 1

@@ -18,11 +18,9 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import tee
 from pathlib import Path
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from oneleader.cli.output.status_line import LOGGED_STATUS
-
-ResultT = TypeVar("ResultT")
 
 ROOT = Path(__file__).parents[2]
 """The root of the repository."""
@@ -179,7 +177,7 @@ def measure_all(jobs: Sequence[Job]) -> list[Measurement]:
     return [median_of(results) for results in run_interleaved([(job.measure, job.runs) for job in jobs])]
 
 
-def run_interleaved(jobs: Sequence[tuple[Callable[[], ResultT], int]]) -> list[list[ResultT]]:
+def run_interleaved[ResultT](jobs: Sequence[tuple[Callable[[], ResultT], int]]) -> list[list[ResultT]]:
     """Return the results of all runs of each job. The runs are interleaved, so that noise affects all jobs alike."""
     measured: list[list[ResultT]] = [[] for _ in jobs]
     for turn in range(max((runs for _, runs in jobs), default=0)):

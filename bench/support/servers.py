@@ -271,7 +271,7 @@ def _stop_process(process: subprocess.Popen[bytes]) -> None:
     """Send SIGSTOP and wait until all threads have stopped, or the process has exited."""
     process.send_signal(signal.SIGSTOP)
     if process.returncode is None:
-        # macOS has no os.waitid before Python 3.13. os.waitpid reaps a process that exits, so record its status.
+        # os.waitpid reaps a process that exits, so record its status.
         _, status = os.waitpid(process.pid, os.WUNTRACED)
         if not os.WIFSTOPPED(status):
             process.returncode = os.waitstatus_to_exitcode(status)

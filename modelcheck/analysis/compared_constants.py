@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator
-from typing import TypeVar, assert_never
+from typing import assert_never
 
 from oneleader.modelcheck.semantics.initial_states import Beginning, Thresholds
 from oneleader.spec import protocol as ir
@@ -17,7 +17,6 @@ from oneleader.spec.instance import Caps
 from oneleader.spec.traversal import find_nodes, list_statements, walk_nodes
 from oneleader.spec.types import IntType, NatType, Type, Value, kind_of
 
-Place = TypeVar("Place", bound=Hashable)
 COMPUTED = "computed"
 """The place of all numbers whose exact value may matter."""
 Flow = tuple[Hashable, Hashable]
@@ -65,7 +64,7 @@ def find_related_numbers(protocol: ir.Protocol, given: Beginning) -> dict[tuple[
     }
 
 
-def _find_connected(starts: Iterable[Place], flows: Iterable[Flow]) -> dict[Place, set[Hashable]]:
+def _find_connected[Place: Hashable](starts: Iterable[Place], flows: Iterable[Flow]) -> dict[Place, set[Hashable]]:
     """Return the places that the flows connect with each of the `starts`."""
     neighbours: dict[Hashable, set[Hashable]] = defaultdict(set)
     for one, other in flows:

@@ -3,12 +3,9 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import TypeVar
-
-Node = TypeVar("Node")
 
 
-def propagate_backwards(bits: defaultdict[Node, int], predecessors: defaultdict[Node, set[Node]]) -> None:
+def propagate_backwards[Node](bits: defaultdict[Node, int], predecessors: defaultdict[Node, set[Node]]) -> None:
     """Add the bits of each node to all nodes from which it is reachable."""
     pending = set(bits)
     while pending:

@@ -24,7 +24,7 @@ from dataclasses import replace
 from functools import partial
 from itertools import chain, pairwise, product
 from math import inf
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, State, Successor
 from oneleader.modelcheck.semantics.reference import (
@@ -39,7 +39,6 @@ from oneleader.spec.instance import Caps
 from oneleader.spec.protocol import Local, OnInput
 from oneleader.spec.types import IntType, OptionType, Type, Value, find_numeric_type, is_nat
 
-T = TypeVar("T")
 MAX_EVALUATIONS = 300_000
 """The number of steps and goals that are evaluated at each precision, for all start states together."""
 
@@ -107,7 +106,7 @@ class _Search:
                 values |= held
         return False
 
-    def _iter_results(self, compute: Callable[[], T]) -> Iterator[T]:
+    def _iter_results[T](self, compute: Callable[[], T]) -> Iterator[T]:
         for result in self._branches.iter_results(compute):
             self._evaluations += 1
             if self._evaluations > MAX_EVALUATIONS:

@@ -8,12 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Generic, TypeVar
 
 from oneleader.spec.types import Value
 
-Key = TypeVar("Key")
-Result = TypeVar("Result")
 Look = Callable[[int], Value]
 """A function that reads the value at a position of the row."""
 
@@ -25,7 +22,7 @@ class Placeholder:
     position: int
 
 
-class LazyMapping(Mapping[Key, Value]):
+class LazyMapping[Key](Mapping[Key, Value]):
     """A mapping that resolves each `Placeholder` when it is accessed."""
 
     def __init__(self, values: Mapping[Key, Value], look: Look) -> None:
@@ -47,7 +44,7 @@ class LazyMapping(Mapping[Key, Value]):
 
 
 @dataclass(slots=True)
-class _Node(Generic[Result]):
+class _Node[Result]:
     """A node of the decision tree: the position to read next and a child per value, or a leaf with the result."""
 
     position: int | None = None
@@ -55,7 +52,7 @@ class _Node(Generic[Result]):
     result: Result | None = None
 
 
-class MemoizedFunction(Generic[Result]):
+class MemoizedFunction[Result]:
     """A memoized function. It must depend only on the values that it reads, and must not return None."""
 
     def __init__(self, function: Callable[[Look], Result]) -> None:

@@ -22,7 +22,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import lru_cache, partial
-from typing import TypeVar, assert_never
+from typing import assert_never
 
 from oneleader.modelcheck.analysis.argument_thresholds import Thresholds, find_argument_thresholds, list_values_around
 from oneleader.spec import protocol as ir
@@ -36,7 +36,6 @@ from oneleader.spec.traversal import contains_node, find_nodes, inline_all_defin
 from oneleader.spec.typechecking.size_limits import check_argument_counts
 from oneleader.spec.types import IntType, Type, find_numeric_type, is_nat
 
-Key = TypeVar("Key")
 MAX_ROUNDS = 64
 """The number of rounds, plus one per variable and message, after which a growing value counts as unbounded.
 
@@ -494,7 +493,7 @@ def _widen_local(local: ir.Local, interval: Interval, ranges: _Ranges) -> None:
     _widen(ranges.locals, local.identity, _clip_to_type(interval, find_numeric_type(local.type)), ranges)
 
 
-def _widen(table: dict[Key, Interval], key: Key, interval: Interval, ranges: _Ranges) -> None:
+def _widen[Key](table: dict[Key, Interval], key: Key, interval: Interval, ranges: _Ranges) -> None:
     widened = hull(table.get(key, interval), interval)
     if widened != table.get(key):
         table[key] = widened

@@ -9,12 +9,9 @@ import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures.process import BrokenProcessPool
 from contextlib import contextmanager
-from typing import TypeVar
 
 from oneleader.modelcheck.base.jobs import start_job
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-
-T = TypeVar("T")
 
 PR_SET_PDEATHSIG = 1
 MAX_TIMER_SECONDS = 1e8
@@ -29,7 +26,7 @@ class NoResultError(Exception):
     """A forked process could not start, or could not deliver a result."""
 
 
-def call_in_child(function: Callable[[], T]) -> T:
+def call_in_child[T](function: Callable[[], T]) -> T:
     """Call a function that uses `limit_cpu` in a forked process, and return its result.
 
     Raises:

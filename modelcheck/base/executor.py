@@ -13,7 +13,7 @@ from itertools import islice
 from multiprocessing import get_context, parent_process
 from multiprocessing.process import BaseProcess
 from threading import Thread
-from typing import Any, TypeVar
+from typing import Any
 
 from oneleader.modelcheck.base.ray_cluster import connect_to_cluster
 from oneleader.modelcheck.base.ray_executor import map_on_cluster
@@ -21,8 +21,6 @@ from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.signals import defer_interrupts, ignore_ctrl_c
 from oneleader.modelcheck.base.spawned_workers import SpawnedWorkers
 from oneleader.modelcheck.base.threads import allow_fork_beside_own_threads, is_fork_safe, mark_fork_safe
-
-T = TypeVar("T")
 
 MAX_SCHEDULED_CALLS = 4096
 """How far `map` schedules ahead of its results. Scheduling a million calls at once would take a minute."""
@@ -42,7 +40,7 @@ class ProcessPool:
         self._run = run
         self._process_ids: set[int] = set()
 
-    def submit(self, function: Callable[..., T], *arguments: object) -> Future[T]:
+    def submit[T](self, function: Callable[..., T], *arguments: object) -> Future[T]:
         """Schedule one call."""
         with defer_interrupts():  # The first call starts the executor, which cannot shut down if it is half started.
             if isinstance(self._executor, SpawnedWorkers):
@@ -72,10 +70,9 @@ class ProcessPool:
             with suppress(ProcessLookupError):
                 os.kill(worker.pid, number)
 
-    def map(self, function: Callable[..., T], *iterables: Iterable[Any]) -> Iterator[T]:
+    def map[T](self, function: Callable[..., T], *iterables: Iterable[Any]) -> Iterator[T]:
         """Start the calls, and return an iterator over their results in order, which raises like `run.wait`."""
-        # `Executor.map` cancels its futures when it is abandoned, and Python 3.11 fails on those once a worker is
-        # killed.
+        # `Executor.map` waits for a result without regard to the run's limits.
         unscheduled = (self.submit(function, *arguments) for arguments in zip(*iterables, strict=False))
         scheduled = deque(islice(unscheduled, MAX_SCHEDULED_CALLS))
 

@@ -16,15 +16,13 @@ from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import replace
 from enum import Enum, auto
 from threading import Thread
-from typing import Any, Generic, NoReturn, TypeVar
+from typing import Any, NoReturn
 
 from oneleader.modelcheck.base.run import RunContext, is_only_thread
 from oneleader.modelcheck.base.signals import defer_interrupts, ignore_ctrl_c, unwind_on_sigterm
 from oneleader.modelcheck.base.threads import allow_fork_beside_own_threads, is_fork_safe, mark_fork_safe
 
-T = TypeVar("T")
-
-Work = Callable[[Callable[[T], None], RunContext], None]
+type Work[T] = Callable[[Callable[[T], None], RunContext], None]
 """Does the work of a job, and passes each result to a function. Only the results have to be picklable."""
 
 LENGTH_BYTES = 8
@@ -43,7 +41,7 @@ class _Kind(Enum):
     END = auto()
 
 
-class Mailbox(Generic[T]):
+class Mailbox[T]:
     """Passes values from a forked process to its parent through a file, so that neither has to wait. Raises OSError."""
 
     def __init__(self) -> None:
@@ -70,7 +68,7 @@ class Mailbox(Generic[T]):
         self._file.close()
 
 
-class Job(Generic[T]):
+class Job[T]:
     """A forked process and its results.
 
     Attributes:
@@ -148,7 +146,7 @@ def has_free_core(run: RunContext) -> bool:
 
 
 @contextmanager
-def start_on_free_core(work: Work[T], run: RunContext, *, unwinds: bool = False) -> Iterator[Job[T] | None]:
+def start_on_free_core[T](work: Work[T], run: RunContext, *, unwinds: bool = False) -> Iterator[Job[T] | None]:
     """Call `start_job` for work that would otherwise slow down the rest. Provide None if no core is free."""
     with ExitStack() as cleanup:
         job = cleanup.enter_context(start_job(work, run, unwinds=unwinds)) if has_free_core(run) else None
@@ -159,7 +157,7 @@ def start_on_free_core(work: Work[T], run: RunContext, *, unwinds: bool = False)
 
 
 @contextmanager
-def start_job(work: Work[T], run: RunContext, *, unwinds: bool = False) -> Iterator[Job[T] | None]:
+def start_job[T](work: Work[T], run: RunContext, *, unwinds: bool = False) -> Iterator[Job[T] | None]:
     """Provide a job that shares the cores with all other work, or None if it cannot be forked. Test `can_fork` first.
 
     A job that `unwinds` may clean up when it is stopped, which it must if it starts compilers.
@@ -183,7 +181,7 @@ def start_job(work: Work[T], run: RunContext, *, unwinds: bool = False) -> Itera
         yield job
 
 
-def _run_child(work: Work[T], mailbox: Mailbox[tuple[_Kind, Any]], parent: int, run: RunContext) -> NoReturn:
+def _run_child[T](work: Work[T], mailbox: Mailbox[tuple[_Kind, Any]], parent: int, run: RunContext) -> NoReturn:
     try:
         ignore_ctrl_c()
         signal.signal(signal.SIGTERM, signal.SIG_DFL)  # An inherited handler would act for the parent.

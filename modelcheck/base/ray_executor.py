@@ -7,17 +7,15 @@ from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future
 from concurrent.futures.process import BrokenProcessPool
 from itertools import islice
-from typing import Any, TypeVar
+from typing import Any
 
 from oneleader.modelcheck.base.ray_cluster import ClusterError, describe_loss
-
-T = TypeVar("T")
 
 MAX_PENDING_TASKS = 10_000
 """The number of tasks that are submitted before their results are requested."""
 
 
-def map_on_cluster(function: Callable[[Any, Any], T], shared: object) -> Callable[[Iterable[Any]], Iterator[T]]:
+def map_on_cluster[T](function: Callable[[Any, Any], T], shared: object) -> Callable[[Iterable[Any]], Iterator[T]]:
     """Return a function that starts `function(shared, item)` for each item, and iterates over the results in order.
 
     The `shared` value is sent to the connected cluster only once. The iterator raises ClusterError.
@@ -44,7 +42,7 @@ def map_on_cluster(function: Callable[[Any, Any], T], shared: object) -> Callabl
     return start
 
 
-def submit_to_cluster(function: Callable[..., T], *arguments: object) -> Future[T]:
+def submit_to_cluster[T](function: Callable[..., T], *arguments: object) -> Future[T]:
     """Submit a call to the connected cluster, like `ProcessPoolExecutor.submit`.
 
     If the task is lost repeatedly, its future raises BrokenProcessPool.
@@ -65,5 +63,5 @@ def submit_to_cluster(function: Callable[..., T], *arguments: object) -> Future[
     return future
 
 
-def _call(function: Callable[..., T], *arguments: object) -> T:
+def _call[T](function: Callable[..., T], *arguments: object) -> T:
     return function(*arguments)

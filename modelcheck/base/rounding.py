@@ -1,7 +1,7 @@
 """Compare stored texts that show a rounded sum of floats.
 
-`sum` compensates for rounding errors since Python 3.12. A total that is halfway between two printed values can
-therefore be rounded up by the Python that wrote a certificate or a report, and down by the one that verifies it.
+A stored certificate or report may come from Python 3.11, whose `sum` does not compensate for rounding errors. A total
+that is halfway between two printed values can therefore be rounded up in it, and down when it is verified.
 """
 
 from __future__ import annotations

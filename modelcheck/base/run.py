@@ -13,7 +13,7 @@ import time
 from collections.abc import Callable, Collection, Hashable, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from oneleader.modelcheck.base.cores import count_default_jobs
 from oneleader.modelcheck.base.cpu_budget import CpuAllowance, CpuBudget
@@ -25,7 +25,6 @@ from oneleader.spec.immutable import immutable
 if TYPE_CHECKING:
     from concurrent.futures import Future
 
-T = TypeVar("T")
 
 POLL_INTERVAL_SECONDS = 0.02
 """How often blocking work checks whether its run has stopped."""
@@ -204,7 +203,7 @@ class RunContext:
         if self.is_expired:
             raise OutOfTimeError
 
-    def wait(self, future: Future[T]) -> T:
+    def wait[T](self, future: Future[T]) -> T:
         """Return the result of a future, or raise like `check`. The owner of its worker must then end the work."""
         self.check()
         while not wait_briefly([future]):
@@ -212,7 +211,7 @@ class RunContext:
         with defer_interrupts():  # The future's callbacks may still need its lock.
             return future.result()
 
-    def call_native(self, call: Callable[[], T], cancel: Callable[[], None], poll: Callable[[], None]) -> T:
+    def call_native[T](self, call: Callable[[], T], cancel: Callable[[], None], poll: Callable[[], None]) -> T:
         """Run a long native call in another thread, and call `cancel` on Ctrl-C or when this run has to stop.
 
         The call has always returned when this does, so its memory can then be freed. Meanwhile, `poll` is called
@@ -276,7 +275,7 @@ def call_once_after(seconds: float, call: Callable[[], None], run: RunContext) -
     return replace(run, on_poll=poll)
 
 
-def wait_briefly(futures: Collection[Future[T]], seconds: float = POLL_INTERVAL_SECONDS) -> set[Future[T]]:
+def wait_briefly[T](futures: Collection[Future[T]], seconds: float = POLL_INTERVAL_SECONDS) -> set[Future[T]]:
     """Wait until a future is done or `seconds` have passed, and return the futures that are done."""
     from concurrent.futures import FIRST_COMPLETED, wait  # It is slow to import, and most checks start no worker.
 

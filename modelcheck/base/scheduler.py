@@ -10,13 +10,9 @@ import os
 import time
 from collections.abc import Callable, Iterable
 from enum import Enum, auto
-from typing import Generic, TypeVar
 
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext, StageRun
 from oneleader.spec.immutable import immutable
-
-TaskT = TypeVar("TaskT")
-ResultT = TypeVar("ResultT")
 
 
 class Reason(Enum):
@@ -29,7 +25,7 @@ class Reason(Enum):
 
 
 @immutable
-class Strategy(Generic[TaskT, ResultT]):
+class Strategy[TaskT, ResultT]:
     """One way to decide a task.
 
     Attributes:
@@ -49,7 +45,9 @@ class Strategy(Generic[TaskT, ResultT]):
     goal: str = ""
 
 
-def run_strategies(strategies: Iterable[Strategy[TaskT, ResultT]], task: TaskT, run: RunContext) -> ResultT | Reason:
+def run_strategies[TaskT, ResultT](
+    strategies: Iterable[Strategy[TaskT, ResultT]], task: TaskT, run: RunContext
+) -> ResultT | Reason:
     """Return the first result, or else the reason of the last strategy that applied.
 
     If a strategy passes its own limits, the next one starts. If it passes those of `run`, no other starts. Ctrl-C and

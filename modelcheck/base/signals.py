@@ -59,7 +59,7 @@ def repeat_lost_interrupts() -> Iterator[None]:
                     signal.signal(number, _raise_terminated)
                 timers[-1].start()
                 return
-            except (KeyboardInterrupt, SystemExit):
+            except KeyboardInterrupt, SystemExit:
                 continue
 
     sys.unraisablehook = repeat

@@ -16,11 +16,9 @@ from multiprocessing.connection import Connection, Pipe
 from pathlib import Path
 from queue import SimpleQueue
 from threading import Thread
-from typing import NoReturn, TypeVar
+from typing import NoReturn
 
 from oneleader.modelcheck.base.threads import mark_fork_safe
-
-T = TypeVar("T")
 
 PROGRAM = f"import sys; sys.path[:] = sys.argv[2:]; from {__name__} import serve; serve(int(sys.argv[1]))"
 
@@ -34,7 +32,7 @@ class SpawnedWorkers:
         self._idle: SimpleQueue[Connection] = SimpleQueue()
         self._threads = ThreadPoolExecutor(count)
 
-    def submit(self, function: Callable[..., T], *arguments: object) -> Future[T]:
+    def submit[T](self, function: Callable[..., T], *arguments: object) -> Future[T]:
         """Schedule one call. If its worker dies, the result raises BrokenProcessPool."""
         if len(self.processes) < self._count:
             self._start_process()
@@ -60,7 +58,7 @@ class SpawnedWorkers:
         self.processes.append(process)
         self._idle.put(own_end)
 
-    def _call(self, function: Callable[..., T], arguments: tuple[object, ...]) -> T:
+    def _call[T](self, function: Callable[..., T], arguments: tuple[object, ...]) -> T:
         connection = self._idle.get()
         result: T
         try:

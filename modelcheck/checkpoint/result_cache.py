@@ -18,12 +18,8 @@ from contextlib import contextmanager, suppress
 from io import FileIO
 from pathlib import Path
 from threading import Lock
-from typing import Generic, TypeVar
 
 from oneleader.modelcheck.checkpoint.serialization import digest, read, serialize
-
-ItemT = TypeVar("ItemT")
-ResultT = TypeVar("ResultT")
 
 CHECKPOINT_INTERVAL_SECONDS = 60.0
 """The interval between syncs of the file, and between checkpoints of long-running work."""
@@ -72,7 +68,7 @@ class ResultCache:
         """Return a digest to use in place of a large shared key, or an empty string if the cache is inactive."""
         return digest(key) if self.is_active else ""
 
-    def compute(
+    def compute[ResultT](
         self,
         key: object,
         work: Callable[[], ResultT],
@@ -92,7 +88,7 @@ class ResultCache:
             entry.save(result)
         return result
 
-    def map(
+    def map[ItemT, ResultT](
         self,
         key: object,
         items: Sequence[ItemT],
@@ -163,7 +159,7 @@ def open_result_cache(path: Path, secret: bytes) -> Iterator[ResultCache]:
         try:
             # Unlike `flock`, this lock is not inherited by forked processes.
             fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except (BlockingIOError, PermissionError):
+        except BlockingIOError, PermissionError:
             raise CacheInUseError from None
         file.seek(0)
         cache = ResultCache(file, secret)
@@ -173,7 +169,7 @@ def open_result_cache(path: Path, secret: bytes) -> Iterator[ResultCache]:
             cache.close()
 
 
-class CacheEntry(Generic[ResultT]):
+class CacheEntry[ResultT]:
     """The cache entry for one work unit.
 
     Objects in `shared` are stored by reference when the result contains them. `found` holds the cached result, or is

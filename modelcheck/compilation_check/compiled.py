@@ -99,7 +99,7 @@ class CompiledComparison(Comparison):
         self.work += 2
         try:
             return join_words(self.explorer.encode(state))
-        except (AssertionError, LookupError, ValueError):
+        except AssertionError, LookupError, ValueError:
             raise DifferenceError(state, "this state", "no way to store it") from None
 
     def decode(self, words: Words) -> State:

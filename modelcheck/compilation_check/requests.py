@@ -95,7 +95,7 @@ def request_check(
         try:
             compiled = compile_with(reductions, replace(DEFAULT_RUN, cancellation=run.cancellation))
             make_comparison(compiled).check(BUDGET_STEPS, [difference.state])
-        except (DifferenceError, CompilationError):
+        except DifferenceError, CompilationError:
             return False
         return True
 

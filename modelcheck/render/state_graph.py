@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import io
 from collections.abc import Iterator
-from typing import Any, TypeAlias
+from typing import Any
 
 import networkx as nx
 
@@ -24,7 +24,7 @@ from oneleader.spec.formatting.show import show_duration, show_value
 from oneleader.spec.lowering.clocks import hidden_variables
 from oneleader.spec.protocol import Clocks
 
-StateGraph: TypeAlias = "nx.DiGraph[int]"
+type StateGraph = nx.DiGraph[int]
 """A state graph whose nodes are numbered in breadth-first order. Node 0 is the initial state.
 
 Node attributes:

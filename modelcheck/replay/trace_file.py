@@ -11,7 +11,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any, TypeVar, assert_never
+from typing import Any, assert_never
 
 import msgspec
 
@@ -262,11 +262,7 @@ def _extract_given(model: Model, start: State) -> Beginning:
     return tuple(constants)
 
 
-Part = TypeVar("Part")
-Made = TypeVar("Made")
-
-
-def _parse_at(location: str, parse: Callable[[Part], Made], part: Part) -> Made:
+def _parse_at[Part, Made](location: str, parse: Callable[[Part], Made], part: Part) -> Made:
     """Return `parse(part)`, prefixing any TraceError with `location`."""
     try:
         return parse(part)
@@ -274,7 +270,7 @@ def _parse_at(location: str, parse: Callable[[Part], Made], part: Part) -> Made:
         raise TraceError(f"{location}: {error}") from None
 
 
-def _get_entries(mapping: Mapping[str, Part], names: Sequence[str], label: str) -> list[Part]:
+def _get_entries[Part](mapping: Mapping[str, Part], names: Sequence[str], label: str) -> list[Part]:
     """Return the values for `names` in that order. The file's order may differ, because some tools sort keys.
 
     Raises TraceError if a key is missing or unexpected.

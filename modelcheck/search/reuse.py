@@ -13,7 +13,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache
-from typing import Any, TypeVar
+from typing import Any
 
 from oneleader import IMPORT_TIME, __version__
 from oneleader.build_id import build_id, list_sources
@@ -27,8 +27,6 @@ from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property, PropertyKind
-
-T = TypeVar("T")
 
 REUSE_REMARK = f"reusing the results of an identical earlier check; to search again, set {REUSE_VARIABLE}=0"
 TRUSTED_PACKAGES = ("networkx", "numpy", "z3-solver")
@@ -131,7 +129,7 @@ def remember(inputs: object, result: object, run: RunContext, shared: Sequence[o
         _save(RESULTS, _Key.build(inputs), result, shared)
 
 
-def recall_or_compute(
+def recall_or_compute[T](
     inputs: object, compute: Callable[[], T], is_final: Callable[[T], bool], run: RunContext, store: Store = RESULTS
 ) -> T:
     """Return the stored result for `inputs`, or else that of `compute`, which is stored if it `is_final`.

@@ -8,12 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import field
-from typing import TypeVar
 
 from oneleader.spec.immutable import immutable
 from oneleader.spec.types import Value
-
-T = TypeVar("T")
 
 
 class UndecidedError(Exception):
@@ -34,7 +31,7 @@ class Branches:
         self._position += 1
         return self._outcomes[self._position - 1]
 
-    def iter_results(self, compute: Callable[[], T]) -> Iterator[T]:
+    def iter_results[T](self, compute: Callable[[], T]) -> Iterator[T]:
         """Yield the result of a deterministic computation for each combination of outcomes."""
         outcomes: list[bool] = []
         while True:

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Self, TypeVar
+from typing import Self
 
 import msgspec
 
@@ -27,8 +27,6 @@ from oneleader.modelcheck.sharded.totals import Totals
 from oneleader.modelcheck.sharded.worker import Round, Task
 from oneleader.modelcheck.sharded.worker_pool import Promise, WorkerLostError, WorkerPool
 from oneleader.spec.immutable import immutable
-
-T = TypeVar("T")
 
 CHECKPOINT_INTERVAL_SECONDS = 60.0
 """The minimum time in seconds between `--resume` checkpoints. A checkpoint is taken only at the end of a level."""
@@ -164,7 +162,7 @@ class ShardedSearch:
             self._remarks += tuple(self._save_final_checkpoint(status))
         return totals.outcome(self.explorer.emitted, status, seconds, self._memory_bytes)
 
-    def _retry_on_worker_loss(self, work: Callable[[], T]) -> T:
+    def _retry_on_worker_loss[T](self, work: Callable[[], T]) -> T:
         losses = farthest = 0
         is_lost = False
         while True:
@@ -299,6 +297,6 @@ class ShardedSearch:
         with intercept_interrupts(self.cancel):
             try:
                 self._retry_on_worker_loss(walk_back)
-            except (_SearchStoppedError, MemoryError, OSError):
+            except _SearchStoppedError, MemoryError, OSError:
                 return None
         return tuple(reversed(path))

@@ -46,7 +46,7 @@ def defer_checks(run: RunContext) -> Iterator[RunContext]:
         deferring = replace(run, pending=PendingChecks(cleanup))
         try:
             yield deferring
-        except (SourceMismatchError, OutOfTimeError):
+        except SourceMismatchError, OutOfTimeError:
             raise
         except Exception:
             wait_for_checks(deferring)

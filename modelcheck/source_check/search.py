@@ -220,7 +220,7 @@ class _Observer(Evaluator):
         observer.reads = self.reads
         try:
             observer.apply(item, values, scope.me, scope)
-        except (SpecRuntimeError, MeaninglessError):
+        except SpecRuntimeError, MeaninglessError:
             return True
         return False
 

@@ -11,9 +11,7 @@ import zlib
 from array import array
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import contextmanager, suppress
-from typing import IO, Any, Generic, NamedTuple, Self, TypeAlias, TypeVar
-
-T = TypeVar("T")
+from typing import IO, Any, NamedTuple, Self
 
 CHUNK_ITEMS = 512
 CACHED_CHUNKS = 3
@@ -62,7 +60,7 @@ class Storage:
             raise StorageError(f"cannot use a temporary file: {error.strerror}; {fix}") from error
 
 
-class Codec(NamedTuple, Generic[T]):
+class Codec[T](NamedTuple):
     encode: Callable[[list[T]], bytes]
     decode: Callable[[bytes], list[T]]
 
@@ -70,7 +68,7 @@ class Codec(NamedTuple, Generic[T]):
 PICKLED: Codec[Any] = Codec(pickle.dumps, pickle.loads)
 
 
-def make_tuple_codec(make: Callable[[Iterable[Any]], T]) -> Codec[T]:
+def make_tuple_codec[T](make: Callable[[Iterable[Any]], T]) -> Codec[T]:
     """Return a codec for named tuples. Plain tuples are pickled several times faster."""
 
     def encode(items: list[Any]) -> bytes:
@@ -79,7 +77,7 @@ def make_tuple_codec(make: Callable[[Iterable[Any]], T]) -> Codec[T]:
     return Codec(encode, lambda content: list(map(make, PICKLED.decode(content))))
 
 
-class Spool(Generic[T]):
+class Spool[T]:
     """A list that can only be appended to. Its methods raise StorageError."""
 
     def __init__(self, storage: Storage, codec: Codec[T]) -> None:
@@ -119,15 +117,15 @@ class Spool(Generic[T]):
         return items
 
 
-Log: TypeAlias = list[T] | Spool[T]
+type Log[T] = list[T] | Spool[T]
 
 
-def make_log(storage: Storage | None, codec: Codec[T]) -> Log[T]:
+def make_log[T](storage: Storage | None, codec: Codec[T]) -> Log[T]:
     """Return an empty spool, or a plain list if there is no storage."""
     return [] if storage is None else Spool(storage, codec)
 
 
-def skip_repeats(items: Iterable[T], identify: Callable[[T], Hashable]) -> Iterator[T]:
+def skip_repeats[T](items: Iterable[T], identify: Callable[[T], Hashable]) -> Iterator[T]:
     """Yield the first of all items with the same identity. To bound the memory, it may also yield some later ones."""
     seen: set[Hashable] = set()
     for item in items:

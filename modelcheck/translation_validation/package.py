@@ -88,7 +88,7 @@ def _parse_body(text: str) -> list[ast.stmt] | None:
     """Return a module's statements without its docstring, or None if it is not valid Python."""
     try:
         body = ast.parse(text).body
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
+    except SyntaxError, ValueError, RecursionError, MemoryError:
         return None
     return _strip_docstring(body)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import field, replace
-from typing import Any, TypeVar
+from typing import Any
 
 from oneleader.modelcheck.upgrades.shapes import Scope, Shapes, bind_parameters
 from oneleader.spec import syntax
@@ -13,7 +13,6 @@ from oneleader.spec.source import Span
 from oneleader.spec.syntax import Word
 from oneleader.spec.traversal import field_names
 
-Part = TypeVar("Part")
 Names = Mapping[str, str]
 
 
@@ -35,7 +34,7 @@ class Renaming:
     shapes: Shapes = field(default_factory=Shapes)
 
 
-def apply_renaming(part: Part, by: Renaming) -> Part:
+def apply_renaming[Part](part: Part, by: Renaming) -> Part:
     """Apply a renaming to a syntax node or a tuple of nodes."""
     result: Part = _Renamer(by).rename(part, {})
     return result

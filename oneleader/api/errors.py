@@ -6,16 +6,12 @@ import inspect
 from collections.abc import Callable
 from functools import wraps
 from threading import Event
-from typing import ParamSpec, TypeVar
 
 from oneleader.api.results import Counterexample
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Protocol
-
-P = ParamSpec("P")
-R = TypeVar("R")
 
 RUNTIME_TYPES: dict[str, type | tuple[type, ...]] = {
     "Protocol": Protocol,
@@ -109,7 +105,7 @@ def require_child_processes() -> None:
         )
 
 
-def public(function: Callable[P, R]) -> Callable[P, R]:
+def public[**P, R](function: Callable[P, R]) -> Callable[P, R]:
     """Make a function of the API reject arguments of the wrong type, and convert the exceptions of the core."""
     signature = inspect.signature(function)
 

@@ -245,7 +245,7 @@ def main() -> None:
     atexit.register(gc.freeze)  # Otherwise Python collects all objects at exit, which takes up to a tenth of a command.
     try:
         sys.exit(app.main(standalone_mode=False))
-    except (click.Abort, KeyboardInterrupt):
+    except click.Abort, KeyboardInterrupt:
         # Another Ctrl-C would raise inside the interpreter's shutdown, which prints a traceback.
         if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
             signal.signal(signal.SIGINT, signal.SIG_DFL)

@@ -10,7 +10,7 @@ import math
 import os
 import time
 from collections.abc import Callable, Coroutine, Iterator
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from oneleader.locks.forks import ProcessLocal, will_fork_without_hooks
 from oneleader.runtime.base.portable_threads import BackgroundLoop, PortableFuture, create_mutex, start_daemon_thread
@@ -23,9 +23,6 @@ CLEANUP_SECONDS = 1.0
 DEFER_SECONDS = 0.05
 """How long the background waits before it takes over what a caller has obtained by itself."""
 EXITING = "the process is exiting"
-
-ValueT = TypeVar("ValueT")
-ResultT = TypeVar("ResultT")
 
 
 class _Worker:
@@ -124,7 +121,7 @@ _process = ProcessLocal(_Process)
 atexit.register(lambda: None if (worker := _process.get().worker) is None else worker.close())
 
 
-class Keeper(Generic[ValueT]):
+class Keeper[ValueT]:
     """A background task that obtains something, keeps it until `stop`, and then gives it back.
 
     A subclass implements `_keep`, which sets `obtained` and returns soon after `stop`, and `_give_back`. Neither is
@@ -206,7 +203,7 @@ class Keeper(Generic[ValueT]):
         if cancellation is not None:
             raise cancellation
 
-    def submit(self, function: Callable[[], Coroutine[Any, Any, ResultT]]) -> PortableFuture[ResultT]:
+    def submit[ResultT](self, function: Callable[[], Coroutine[Any, Any, ResultT]]) -> PortableFuture[ResultT]:
         """Run `function` in the background, before `_give_back`."""
         assert self._worker is not None
         future: PortableFuture[ResultT] = PortableFuture()

@@ -7,22 +7,19 @@ import sys
 import threading
 from dataclasses import dataclass
 from types import FrameType
-from typing import Generic, TypeVar
 
 from oneleader.locks.reentry import find_current_task
 
-ValueT = TypeVar("ValueT")
-
 
 @dataclass(eq=False)
-class _OpenBlock(Generic[ValueT]):
+class _OpenBlock[ValueT]:
     value: ValueT
     caller: object
     frame: FrameType
     """The frame of the `with` statement. That of a generator can continue in another thread or task."""
 
 
-class OpenBlocks(Generic[ValueT]):
+class OpenBlocks[ValueT]:
     """The open blocks of a context manager that several threads or tasks may share.
 
     Call `add` and `pop` directly from the context manager's methods. If `are_exclusive` is true, every block but the

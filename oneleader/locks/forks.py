@@ -6,9 +6,6 @@ import ctypes
 import os
 import sys
 from collections.abc import Callable
-from typing import Generic, TypeVar
-
-ValueT = TypeVar("ValueT")
 
 
 def keep_forever(value: object) -> None:
@@ -22,7 +19,7 @@ def will_fork_without_hooks() -> bool:
     return read_worker_id is not None and read_worker_id() == 0
 
 
-class ProcessLocal(Generic[ValueT]):
+class ProcessLocal[ValueT]:
     """A value of which each process creates its own. A child calls `abandon` with the one that it has inherited."""
 
     def __init__(self, create: Callable[[], ValueT], abandon: Callable[[ValueT], None] = lambda _: None) -> None:

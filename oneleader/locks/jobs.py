@@ -12,7 +12,7 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mappin
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, tzinfo
 from types import TracebackType
-from typing import Any, Literal, TypeVar, get_args, overload
+from typing import Any, Literal, get_args, overload
 
 from oneleader.locks.blocks import OpenBlocks
 from oneleader.locks.claim_chain import ClaimChain
@@ -48,8 +48,6 @@ SIMILAR_CALL = (
     "a call with equal values, but with other parameters or in another form, has claimed it. That is expected after a "
     "change of the function. If two different functions share the job's name, give each its own"
 )
-
-ResultT = TypeVar("ResultT")
 
 
 @dataclass(frozen=True)
@@ -156,12 +154,12 @@ class Once:
             raise ValueError(f"guarantee: exactly-once needs a PostgreSQL transaction, which {scheme}:// cannot offer")
 
     @overload
-    def __call__(
+    def __call__[ResultT](
         self, job: Callable[..., Coroutine[Any, Any, ResultT]]
     ) -> Callable[..., Coroutine[Any, Any, ResultT | None]]: ...
 
     @overload
-    def __call__(self, job: Callable[..., ResultT]) -> Callable[..., ResultT | None]: ...
+    def __call__[ResultT](self, job: Callable[..., ResultT]) -> Callable[..., ResultT | None]: ...
 
     def __call__(self, job: Callable[..., Any]) -> Callable[..., Any]:
         if inspect.isgeneratorfunction(job) or inspect.isasyncgenfunction(job):

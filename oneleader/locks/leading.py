@@ -8,7 +8,7 @@ import logging
 import threading
 from collections.abc import Awaitable, Callable, Hashable, Iterator
 from functools import partial
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from oneleader.locks.reentry import record_hold
 from oneleader.locks.termination import Block, CreateBlock
@@ -24,9 +24,6 @@ class HeldLease(Protocol):
     token: int
 
     def held(self) -> bool: ...
-
-
-LeaseT = TypeVar("LeaseT", bound=HeldLease)
 
 
 class _QuietBlock(Block):
@@ -61,7 +58,7 @@ class LockLoop:
         if (block := self._block) is not None:
             block.interrupt()
 
-    def serve(
+    def serve[LeaseT: HeldLease](
         self,
         hold: Callable[[CreateBlock], contextlib.AbstractContextManager[LeaseT]],
         work: Callable[[LeaseT], object],
@@ -75,7 +72,7 @@ class LockLoop:
             refuse_coroutine(result)
             stopping.wait(PAUSE_SECONDS)
 
-    async def serve_async(
+    async def serve_async[LeaseT: HeldLease](
         self,
         hold: Callable[[CreateBlock], contextlib.AbstractAsyncContextManager[LeaseT]],
         work: Callable[[int], Awaitable[object]],

@@ -129,10 +129,10 @@ def _is_entering_with(frame: FrameType) -> bool:
     match dis.opname[code[offset]]:
         case "GET_AWAITABLE":
             return code[offset + 1] == 1  # the argument 1 stands for `__aenter__`
-        case "CALL":  # since Python 3.14
+        case "CALL":
             return dis.opname[code[offset - 2]] == "LOAD_SPECIAL"
-        case name:
-            return name == "BEFORE_WITH"
+        case _:
+            return False
 
 
 class _Probe:

@@ -163,7 +163,7 @@ def _load_zone(zone: str | tzinfo | None, name: str) -> tzinfo:
         return key
     try:
         return ZoneInfo(key)
-    except (ZoneInfoNotFoundError, ValueError, TypeError, OSError):
+    except ZoneInfoNotFoundError, ValueError, TypeError, OSError:
         raise ValueError(
             f"{name}: unknown time zone {zone!r}; expected a name such as 'Europe/Berlin'. If this host has no time "
             "zone database, run: pip install tzdata"

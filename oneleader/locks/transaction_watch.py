@@ -118,7 +118,7 @@ class TransactionWatch:
                 row = await self._client.record.session.fetch(IS_BUSY, {"witness": self._witness}, is_urgent=True)
         except RejectedError:  # A role that may not inspect sessions relies on the keepalives.
             return True
-        except (TimeoutError, UnavailableError):
+        except TimeoutError, UnavailableError:
             return False
         return row is not None and bool(row[0])
 

@@ -122,7 +122,7 @@ def _explain_clause(
             if example is not None:
                 begins = f"a state that satisfies every clause except {clause}"
                 return ClauseJustification(replace(example, trace=replace(example.trace, begins=begins)))
-        except (DecodeError, ValueError):
+        except DecodeError, ValueError:
             others_suffice = False
     if others_suffice:
         return ClauseJustification(None, f"For {describe_sizes(setting)}, the other clauses suffice.")

@@ -11,13 +11,11 @@ import tomllib
 from collections.abc import Iterator, Mapping
 from functools import cache
 from importlib.resources import files
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 
 from oneleader.report.model import Part, Statement, Text
-
-T = TypeVar("T")
 
 CONJUNCTIONS = ("and", "or")
 SEPARATORS = {"commas": ", ", "semicolons": "; "}
@@ -50,7 +48,7 @@ class Wording(Part, frozen=True):
         """Return the word that a reader sees for a value. By default, that is the value itself."""
         return self.phrases.get(f"{table}.{key}", key)
 
-    def apply(self, value: T) -> T:
+    def apply[T](self, value: T) -> T:
         """Return a report, or a part of one, with each statement replaced by its words. Raises WordingError."""
         result: Any = value
         if isinstance(value, Statement):

@@ -9,12 +9,9 @@ from collections.abc import Callable
 from concurrent.futures import Future
 from functools import partial
 from queue import SimpleQueue
-from typing import TypeVar
-
-Result = TypeVar("Result")
 
 
-def start_in_thread(work: Callable[[], Result], name: str, *, may_run_inline: bool = False) -> Future[Result]:
+def start_in_thread[Result](work: Callable[[], Result], name: str, *, may_run_inline: bool = False) -> Future[Result]:
     """Start `work` in a daemon thread called `name`, and return a future for its result or exception.
 
     No thread can be started if the interpreter is exiting, or if the process has too many. With `may_run_inline`,
@@ -32,7 +29,7 @@ def start_in_thread(work: Callable[[], Result], name: str, *, may_run_inline: bo
     return future
 
 
-def _complete(future: Future[Result], work: Callable[[], Result]) -> None:
+def _complete[Result](future: Future[Result], work: Callable[[], Result]) -> None:
     try:
         future.set_result(work())
     except Exception as error:
@@ -47,7 +44,7 @@ class WorkerThread:
         self._calls: SimpleQueue[Callable[[], None] | None] = SimpleQueue()
         self._has_started = False
 
-    def submit(self, work: Callable[[], Result]) -> Future[Result]:
+    def submit[Result](self, work: Callable[[], Result]) -> Future[Result]:
         """Queue `work`, or run it in the calling thread if no thread can be started."""
         future: Future[Result] = Future()
         future.set_running_or_notify_cancel()
@@ -70,7 +67,7 @@ class WorkerThread:
             call()
 
 
-def run_in_daemon_thread(work: Callable[[], Result], name: str) -> asyncio.Future[Result]:
+def run_in_daemon_thread[Result](work: Callable[[], Result], name: str) -> asyncio.Future[Result]:
     """Start `work` like `start_in_thread`, and return a future of the running event loop.
 
     Unlike with `asyncio.wrap_future`, nothing is logged if the work outlasts the loop.

@@ -8,11 +8,7 @@ import functools
 import time
 from collections.abc import Awaitable, Callable, Coroutine
 from concurrent.futures import CancelledError, Future, wait
-from typing import Any, Final, TypeVar, cast
-
-Result = TypeVar("Result")
-Method = TypeVar("Method", bound=Callable[..., Any])
-AsyncMethod = TypeVar("AsyncMethod", bound=Callable[..., Coroutine[Any, Any, Any]])
+from typing import Any, Final, cast
 
 START_TIMEOUT_SECONDS = 10.0
 """A call is withdrawn if the loop has not begun it by then, because the loop may be waiting for the caller."""
@@ -27,7 +23,7 @@ def is_current(loop: asyncio.AbstractEventLoop) -> bool:
         return False
 
 
-def call_in_loop(
+def call_in_loop[Result](
     loop: asyncio.AbstractEventLoop, function: Callable[[], Result], patience: float | None = None
 ) -> Result:
     """Call `function` in `loop`, and wait for its result. Raise `RuntimeError` if the loop does not begin the call."""
@@ -50,7 +46,7 @@ def call_in_loop(
     return result.result()
 
 
-async def await_in_loop(loop: asyncio.AbstractEventLoop, start: Callable[[], Awaitable[Result]]) -> Result:
+async def await_in_loop[Result](loop: asyncio.AbstractEventLoop, start: Callable[[], Awaitable[Result]]) -> Result:
     """Await `start()` in `loop`, from that loop or another one. Raise `RuntimeError` if it closes first."""
     if is_current(loop):
         return await start()
@@ -69,7 +65,7 @@ async def await_in_loop(loop: asyncio.AbstractEventLoop, start: Callable[[], Awa
     raise RuntimeError("the node's event loop has stopped")
 
 
-def block_on_loop(loop: asyncio.AbstractEventLoop, start: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
+def block_on_loop[Result](loop: asyncio.AbstractEventLoop, start: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
     """Run `start()` in `loop`, and block this thread until it ends. Raise `RuntimeError` if the loop closes first."""
     if not loop.is_closed():
         result = asyncio.run_coroutine_threadsafe(start(), loop)
@@ -81,7 +77,7 @@ def block_on_loop(loop: asyncio.AbstractEventLoop, start: Callable[[], Coroutine
     raise RuntimeError("the node's event loop has stopped")
 
 
-def runs_in_loop(method: Method) -> Method:
+def runs_in_loop[Method: Callable[..., Any]](method: Method) -> Method:
     """Make a method of an object with the attribute `loop` callable from any thread."""
 
     @functools.wraps(method)
@@ -93,7 +89,7 @@ def runs_in_loop(method: Method) -> Method:
     return cast("Method", call)
 
 
-def awaits_in_loop(method: AsyncMethod) -> AsyncMethod:
+def awaits_in_loop[AsyncMethod: Callable[..., Coroutine[Any, Any, Any]]](method: AsyncMethod) -> AsyncMethod:
     """Make an asynchronous method of an object with the attribute `loop` awaitable from any event loop."""
 
     @functools.wraps(method)

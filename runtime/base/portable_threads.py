@@ -17,13 +17,11 @@ import sys
 import threading
 import time
 from collections.abc import Callable
-from typing import Any, Generic, TypeVar, cast
+from typing import Any, cast
 
 MIN_POLL_SECONDS, MAX_POLL_SECONDS = 0.001, 0.05
 SIGNAL_CHECK_SECONDS = 0.5
 """How often a waiting main thread wakes. A signal that another thread has received does not interrupt its wait."""
-
-ValueT = TypeVar("ValueT")
 
 
 def _find_unpatched(name: str) -> Any:
@@ -73,7 +71,7 @@ class BackgroundLoop(asyncio.SelectorEventLoop):
         return await future.get_async()
 
 
-class PortableFuture(Generic[ValueT]):
+class PortableFuture[ValueT]:
     """A result that one thread sets once, and that threads, greenlets and tasks can wait for."""
 
     def __init__(self) -> None:

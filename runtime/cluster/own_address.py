@@ -38,5 +38,5 @@ async def _try_resolve(address: Address) -> list[str]:
     try:
         async with asyncio.timeout(LOOKUP_SECONDS):
             return await resolve(address)
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         return []

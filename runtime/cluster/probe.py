@@ -22,7 +22,7 @@ async def is_dead(address: Address) -> bool:
     try:
         async with asyncio.timeout(PROBED_SECONDS):
             hosts = await resolve(address)
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         return False
     for host in hosts:
         if not await _refuses_connections(Address(host, address.port)):
@@ -37,7 +37,7 @@ async def _refuses_connections(address: Address) -> bool:
                 reader, writer = await asyncio.open_connection(*address)
         except ConnectionRefusedError:
             return True
-        except (OSError, TimeoutError):
+        except OSError, TimeoutError:
             return False
         try:
             async with asyncio.timeout(ALIVE_SECONDS):

@@ -191,7 +191,7 @@ class ConsulLock:
         async with self._calls.turn():
             await self._flush_release()
 
-    async def freed(self) -> AsyncGenerator[None, None]:
+    async def freed(self) -> AsyncGenerator[None]:
         async for _ in self._calls.hints(self._watch):
             yield
 

@@ -204,7 +204,7 @@ class EtcdLock:
             if token == self._released:
                 await self._delete(token)
 
-    async def freed(self) -> AsyncGenerator[None, None]:
+    async def freed(self) -> AsyncGenerator[None]:
         async for _ in self._calls.hints(self._watch):
             yield
 

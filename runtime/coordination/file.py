@@ -27,7 +27,6 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
-from typing import TypeVar
 from urllib.parse import quote
 
 from oneleader.runtime.base.daemon_thread import run_in_daemon_thread
@@ -50,8 +49,6 @@ PERMANENT_ERRORS = (
 )
 _FILE_NAME = re.compile(r"([0-9]+)-[0-9a-f]+\.(head|json)")
 
-ResultT = TypeVar("ResultT")
-
 
 class _Threads:
     """A limit on the threads that work in one directory. File operations need a thread, because a disk can hang."""
@@ -59,7 +56,7 @@ class _Threads:
     def __init__(self) -> None:
         self._slots = asyncio.Semaphore(POOL_SIZE)
 
-    async def run(self, work: Callable[[], ResultT]) -> ResultT:
+    async def run[ResultT](self, work: Callable[[], ResultT]) -> ResultT:
         await self._slots.acquire()
         result = run_in_daemon_thread(work, "oneleader file")
         result.add_done_callback(lambda _: self._slots.release())
@@ -93,7 +90,7 @@ class FileRecord:
     def disconnect(self) -> None:
         self._threads.release()
 
-    async def _run(self, work: Callable[[], ResultT]) -> ResultT:
+    async def _run[ResultT](self, work: Callable[[], ResultT]) -> ResultT:
         def attempt() -> ResultT | UnavailableError:
             try:
                 return work()

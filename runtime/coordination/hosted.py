@@ -141,7 +141,7 @@ class HostedLock:
             return f"has a TLS error ({problem.strerror or type(problem).__name__})"
         except OSError as problem:
             return f"cannot be reached ({problem.strerror or type(problem).__name__})"
-        except (ValueError, msgspec.MsgspecError):
+        except ValueError, msgspec.MsgspecError:
             return "sent an invalid reply (check that this is the node's `locks` address)"
         finally:
             if writer is not None:

@@ -152,7 +152,7 @@ class KubernetesLock:
                 self._held = None
                 await self._release()
 
-    async def freed(self) -> AsyncGenerator[None, None]:
+    async def freed(self) -> AsyncGenerator[None]:
         async for _ in self._calls.hints(self._watch):
             yield
 

@@ -98,7 +98,7 @@ class PostgresLock:
             if token == self._released:
                 await self._run(RELEASE, token=token)
 
-    async def freed(self) -> AsyncGenerator[None, None]:
+    async def freed(self) -> AsyncGenerator[None]:
         async for _ in self._calls.hints(self._watch):
             yield
 

@@ -192,7 +192,7 @@ class RedisLock:
             if token == self._released:
                 await self._run(RELEASE, token)
 
-    async def freed(self) -> AsyncGenerator[None, None]:
+    async def freed(self) -> AsyncGenerator[None]:
         async for _ in self._calls.hints(self._watch):
             yield
 

@@ -172,7 +172,7 @@ class ZooKeeperLock:
             session.watchdog.unwind()
             self._signal_free()
 
-    async def freed(self) -> AsyncGenerator[None, None]:
+    async def freed(self) -> AsyncGenerator[None]:
         """See `LockService.freed`. A client that is not queued gets a hint at once, and must acquire to get more."""
         async for _ in self._calls.hints(self._watch):
             yield

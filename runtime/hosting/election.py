@@ -7,7 +7,7 @@ import contextlib
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping, Sequence
 from functools import cached_property
-from typing import Any, ClassVar, Generic, Self, TypeVar
+from typing import Any, ClassVar, Self
 
 from oneleader.runtime.base.loop_calls import await_in_loop, call_in_loop, require_loop
 from oneleader.runtime.configuration.reading import load_settings
@@ -19,7 +19,7 @@ from oneleader.runtime.hosting.threads import Election, check_not_forked
 from oneleader.runtime.node.api import Node
 from oneleader.runtime.node.application.errors import NodeFailedError, NotParticipatingError
 from oneleader.runtime.node.application.register import Entry
-from oneleader.runtime.node.application.snapshots import OutputsT, PlainSnapshot, Snapshot, refuse_awaitable
+from oneleader.runtime.node.application.snapshots import PlainSnapshot, Snapshot, refuse_awaitable
 from oneleader.runtime.node.leadership.progress import validate_limit
 from oneleader.runtime.node.term import Term
 from oneleader.runtime.protocol.process import Process
@@ -54,11 +54,7 @@ class BaseInputs:
         return self._submit(name, arguments)
 
 
-AsyncInputsT = TypeVar("AsyncInputsT", bound=BaseAsyncInputs)
-InputsT = TypeVar("InputsT", bound=BaseInputs)
-
-
-class _ElectionInterface(Generic[OutputsT]):
+class _ElectionInterface[OutputsT]:
     """What both kinds of election have in common."""
 
     processes: ClassVar[Mapping[str, Process[Any, Any]]]
@@ -107,10 +103,11 @@ class _ElectionInterface(Generic[OutputsT]):
         return NotParticipatingError(f"{self.settings.me} is not running in this process")
 
     def _add_types(self, plain: PlainSnapshot) -> Snapshot[OutputsT]:
-        return Snapshot(**vars(plain) | {"outputs": self.outputs_type(**plain.outputs)})
+        fields: dict[str, Any] = vars(plain) | {"outputs": self.outputs_type(**plain.outputs)}
+        return Snapshot(**fields)
 
 
-class BaseAsyncElection(_ElectionInterface[OutputsT], Generic[AsyncInputsT, OutputsT]):
+class BaseAsyncElection[AsyncInputsT: BaseAsyncInputs, OutputsT](_ElectionInterface[OutputsT]):
     """A node that runs in the current event loop during an `async with` block.
 
     If another process already runs the node, this one stands by, and takes the node over when the other one exits.
@@ -273,7 +270,7 @@ class BaseAsyncElection(_ElectionInterface[OutputsT], Generic[AsyncInputsT, Outp
         return await await_in_loop(node.loop, lambda: node.exchange.call(name, arguments))
 
 
-class BaseElection(Election, _ElectionInterface[OutputsT], Generic[InputsT, OutputsT]):
+class BaseElection[InputsT: BaseInputs, OutputsT](Election, _ElectionInterface[OutputsT]):
     """A node that runs in a background thread. It is configured and stands by as `BaseAsyncElection` does."""
 
     inputs_type: type[InputsT]

@@ -60,7 +60,7 @@ async def serving(node: Node, where: Address) -> AsyncIterator[Address]:
                     keep_alive = _is_keep_alive(head)
                     writer.write(_build_response(head, handlers, keep_alive))
                     await writer.drain()
-        except (OSError, TimeoutError, asyncio.IncompleteReadError, asyncio.LimitOverrunError):
+        except OSError, TimeoutError, asyncio.IncompleteReadError, asyncio.LimitOverrunError:
             pass
         finally:
             writers.discard(writer)
@@ -76,7 +76,7 @@ async def serving(node: Node, where: Address) -> AsyncIterator[Address]:
         try:
             yield Address(where.host, server.sockets[0].getsockname()[1])
         finally:
-            for writer in tuple(writers):  # or Python 3.12 waits for open connections while the node still leads
+            for writer in tuple(writers):  # or the server waits for open connections while the node still leads
                 writer.transport.abort()
 
 

@@ -18,7 +18,7 @@ import math
 import os
 import threading
 from collections.abc import Callable, Iterator
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 from oneleader.runtime.base.loop_calls import call_in_loop, is_current
 from oneleader.runtime.configuration.settings import Settings
@@ -31,8 +31,6 @@ from oneleader.runtime.node.api import Node, NodeFailedError
 from oneleader.runtime.node.leadership.progress import validate_limit
 from oneleader.runtime.node.term import Term
 from oneleader.runtime.protocol.process import Process
-
-Result = TypeVar("Result")
 
 
 def check_not_forked(pid: int | None) -> None:
@@ -171,7 +169,7 @@ class Election:
         check_not_forked(self._pid)
         return None if (node := self._runner.node) is None else node.token()
 
-    def call(self, function: Callable[[Node], Result]) -> Result:
+    def call[Result](self, function: Callable[[Node], Result]) -> Result:
         """Call `function` in the node's thread and return its result, as in `election.call(Node.status)`.
 
         Args:

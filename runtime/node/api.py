@@ -16,7 +16,7 @@ import asyncio
 import contextlib
 import time
 from collections.abc import AsyncIterator, Callable, Coroutine, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 from oneleader.runtime.base.loop_calls import await_in_loop, awaits_in_loop, block_on_loop, require_loop, runs_in_loop
 from oneleader.runtime.cluster.address_reload import read_members
@@ -42,8 +42,6 @@ from oneleader.runtime.persistence.disk_watch import HANG_SECONDS
 from oneleader.runtime.protocol.process import Process
 from oneleader.runtime.replica.replica import TakenStep
 from oneleader.runtime.replica.step_down import CannotStepDownError as CannotStepDownError
-
-Result = TypeVar("Result")
 
 
 class Node(NodeCore):
@@ -222,11 +220,11 @@ class Node(NodeCore):
         """Wait until the node fails, and then raise `NodeFailedError`."""
         await asyncio.shield(self._failed)
 
-    async def await_call(self, start: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
+    async def await_call[Result](self, start: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
         """Await a call that needs the peers, from any event loop. A test cluster lets time pass meanwhile."""
         return await await_in_loop(self.loop, start)
 
-    def block_on_call(self, start: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
+    def block_on_call[Result](self, start: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
         """Do what `await_call` does, but block the calling thread."""
         return block_on_loop(self.loop, start)
 

@@ -267,7 +267,7 @@ class Storage:
         """Return the status of the open file, or None if it is not at its path."""
         try:
             found = self._path.stat()
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             return None
         return found if os.path.samestat(found, self._written) else None
 

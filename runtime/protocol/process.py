@@ -4,17 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from oneleader.runtime.protocol.steps import Step
-
-StateT = TypeVar("StateT")
-MessageT = TypeVar("MessageT")
 
 Everyone = Mapping[str, frozenset[int]]
 """The numbers of all processes, by process type."""
 
-Spontaneous = Callable[..., "Step[StateT, MessageT] | None"]
+type Spontaneous[StateT, MessageT] = Callable[..., Step[StateT, MessageT] | None]
 
 
 class Name(NamedTuple):
@@ -162,7 +159,7 @@ class Predecessor:
 
 
 @dataclass(frozen=True)
-class Process(Generic[StateT, MessageT]):
+class Process[StateT, MessageT]:
     """A process type. Its functions are pure, and `me` is the number of the process within its type.
 
     `initial` returns the state of a brand-new process, and `restarted` the state that survives a crash. `start` is the

@@ -3,18 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Generic, NamedTuple, TypeVar
-
-MessageT = TypeVar("MessageT")
-StateT = TypeVar("StateT")
-Item = TypeVar("Item")
+from typing import NamedTuple
 
 
 class Impossible(Exception):  # noqa: N818 (generated code uses this name)
     """A step reached a case that its protocol declares impossible. The step has had no effect."""
 
 
-class Send(NamedTuple, Generic[MessageT]):
+class Send[MessageT](NamedTuple):
     """An effect that sends a message to the process with number `to` of type `kind`."""
 
     kind: str
@@ -38,14 +34,14 @@ class Stop(NamedTuple):
     timer: str
 
 
-class Step(NamedTuple, Generic[StateT, MessageT]):
+class Step[StateT, MessageT](NamedTuple):
     """The result of an event: the next state, and the effects to apply in order."""
 
     state: StateT
     effects: tuple[Send[MessageT] | Reset | Stop, ...]
 
 
-class Turn(Generic[MessageT]):
+class Turn[MessageT]:
     """A step in progress. Generated subclasses add the current values of the process's variables."""
 
     __slots__ = ("armed", "effects", "me")
@@ -102,6 +98,6 @@ def optional_within(value: int | None, low: int, high: int) -> int | None:
     return None if value is None else within(value, low, high)
 
 
-def replaced(entries: tuple[Item, ...], at: int, entry: Item) -> tuple[Item, ...]:
+def replaced[Item](entries: tuple[Item, ...], at: int, entry: Item) -> tuple[Item, ...]:
     """Return a copy of `entries` with `entry` at index `at`."""
     return (*entries[:at], entry, *entries[at + 1 :])

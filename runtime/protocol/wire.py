@@ -45,10 +45,10 @@ class Codec:
 
 def codec_of(process: Process[Any, Any]) -> Codec:
     """Return a codec that decodes the messages that `process` receives, and encodes any message."""
-    return _build_codec(tuple(process.message_types[name] for name in sorted(process.receives)))
+    return codec_reading(tuple(process.message_types[name] for name in sorted(process.receives)))
 
 
-def codec_reading(types: tuple[type[Any], ...]) -> Codec:
+def codec_reading(types: tuple[type, ...]) -> Codec:
     """Return a codec that decodes the given message types."""
     return _build_codec(types)
 
@@ -90,7 +90,7 @@ def name_in(payload: bytes) -> str | None:
     """Return the message name in `payload`, even if its fields are invalid, or None if it is not a message."""
     try:
         _, _, (name, *_) = msgspec.msgpack.decode(payload, type=tuple[int, int, list[Any]])
-    except (msgspec.MsgspecError, ValueError):
+    except msgspec.MsgspecError, ValueError:
         return None
     return name if isinstance(name, str) else None
 

@@ -7,7 +7,7 @@ from typing import Any, ClassVar, Self
 
 from oneleader.runtime.protocol.process import Process
 from oneleader.runtime.testing.nodes import Machine
-from oneleader.runtime.testing.operations import Result, run_async, run_blocking
+from oneleader.runtime.testing.operations import run_async, run_blocking
 from oneleader.runtime.testing.simulation import Simulation
 
 
@@ -71,7 +71,7 @@ class BaseCluster(_Nodes):
         """Let time pass until all nodes that are not down, paused or isolated have one leader, and return its name."""
         return run_blocking(self._simulation.wait_for_leader())
 
-    def wait_until(self, condition: Callable[[], Result | None]) -> Result:
+    def wait_until[Result](self, condition: Callable[[], Result | None]) -> Result:
         """Let time pass until `condition` returns a true value, and return that."""
         return run_blocking(self._simulation.wait_until(condition, "the condition"))
 
@@ -129,7 +129,7 @@ class BaseAsyncCluster(_Nodes):
         """Let time pass until all nodes that are not down, paused or isolated have one leader, and return its name."""
         return await run_async(self._simulation.wait_for_leader())
 
-    async def wait_until(self, condition: Callable[[], Result | None]) -> Result:
+    async def wait_until[Result](self, condition: Callable[[], Result | None]) -> Result:
         """Let time pass until `condition` returns a true value, and return that."""
         return await run_async(self._simulation.wait_until(condition, "the condition"))
 

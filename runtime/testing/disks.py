@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Any, cast
 
 from oneleader.runtime.configuration.settings import Settings
-from oneleader.runtime.node.lifecycle.node_disk import NodeDisk, Result
+from oneleader.runtime.node.lifecycle.node_disk import NodeDisk
 from oneleader.runtime.node.lifecycle.state_file import create_initial_fields
 from oneleader.runtime.node.observability.slow_writes import WriteMonitor
 from oneleader.runtime.persistence.storage import DELETED, Storage
@@ -67,7 +67,7 @@ class SimulatedDisk(NodeDisk):
         operation()
         self.monitor.record_write(self.write_seconds)
 
-    def start_test(self, test: Callable[[], Result]) -> asyncio.Future[Result]:
+    def start_test[Result](self, test: Callable[[], Result]) -> asyncio.Future[Result]:
         testing: asyncio.Future[Result] = self._loop.create_future()
         self._begin(lambda: testing.set_result(test()))
         return testing

@@ -15,7 +15,7 @@ from oneleader.runtime.node.leadership.change_notifier import Changed
 from oneleader.runtime.node.leadership.withdrawal import Cause
 from oneleader.runtime.node.term import Term
 from oneleader.runtime.testing.nodes import Machine
-from oneleader.runtime.testing.operations import Operation, Result, run_async, run_blocking
+from oneleader.runtime.testing.operations import Operation, run_async, run_blocking
 
 Drive = Callable[[Callable[[], Coroutine[Any, Any, Any]]], Awaitable[Any]]
 """Runs a coroutine in the nodes' event loop, and lets time pass until it has ended."""
@@ -69,11 +69,11 @@ class AttachableNode(Node):
             return await super().transfer(to)
         return bool(await self.drive(lambda: self.transfer(to)))
 
-    async def await_call(self, start: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
+    async def await_call[Result](self, start: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
         result: Result = await run_async(self._finish(self, start))
         return result
 
-    def block_on_call(self, start: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
+    def block_on_call[Result](self, start: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
         result: Result = run_blocking(self._finish(self, start))
         return result
 

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Callable
 from functools import partial
 from random import Random
-from typing import Any, Generic, TypeVar, cast
+from typing import Any, cast
 
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.node.api import Node, open_node
@@ -16,10 +16,8 @@ from oneleader.runtime.testing.clocks import PausableClock, VirtualEventLoop
 from oneleader.runtime.testing.disks import SimulatedDisk, SimulatedStorage
 from oneleader.runtime.testing.network import SimulatedNetwork, SimulatedTransport
 
-NodeT = TypeVar("NodeT", bound=Node)
 
-
-class Machine(Generic[NodeT]):
+class Machine[NodeT: Node]:
     """The host of one node. `create_node` takes the machine, followed by the arguments of `Node`."""
 
     node: NodeT

@@ -6,17 +6,16 @@ import asyncio
 import contextlib
 import time
 from collections.abc import Generator
-from typing import Final, TypeVar
+from typing import Final
 
-Result = TypeVar("Result")
-Operation = Generator[float, None, Result]
+type Operation[Result] = Generator[float, None, Result]
 """Yields the real seconds for which the application should get to run, so that it can be awaited or block."""
 
 LOOP_TURNS: Final = 8
 """Enough turns of an event loop for a woken task to enter or leave its leadership block."""
 
 
-def run_blocking(operation: Operation[Result]) -> Result:
+def run_blocking[Result](operation: Operation[Result]) -> Result:
     with contextlib.closing(operation):
         while True:
             try:
@@ -26,7 +25,7 @@ def run_blocking(operation: Operation[Result]) -> Result:
                 return result
 
 
-async def run_async(operation: Operation[Result]) -> Result:
+async def run_async[Result](operation: Operation[Result]) -> Result:
     with contextlib.closing(operation):
         while True:
             try:

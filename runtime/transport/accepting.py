@@ -55,7 +55,7 @@ class Acceptor:
         loop = asyncio.get_running_loop()
         try:
             accepted, address = listening.accept()
-        except (BlockingIOError, InterruptedError, ConnectionAbortedError):
+        except BlockingIOError, InterruptedError, ConnectionAbortedError:
             return
         except OSError as error:
             self._notices.log(logging.ERROR, "cannot_accept", reason=error.strerror)

@@ -24,7 +24,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from typing import Annotated, TypeVar
+from typing import Annotated
 
 import msgspec
 
@@ -45,7 +45,6 @@ _MAX_QUOTED_CHARACTERS = 100
 Natural = Annotated[int, msgspec.Meta(ge=0)]
 Sizes = tuple[tuple[str, Natural], ...]
 """The number of members of each process type, in sorted order. Empty if the members can change, or are not known."""
-Told = TypeVar("Told")
 
 
 class _Hello(msgspec.Struct, frozen=True, array_like=True, tag="hello"):
@@ -258,10 +257,10 @@ def advance_handshake(handshake: Handshake, body: bytes) -> Turn:
             return _refuse(Reason.MALFORMED, "invalid handshake")
 
 
-def _try_decode(decoder: msgspec.msgpack.Decoder[Told], body: bytes) -> Told | None:
+def _try_decode[Told](decoder: msgspec.msgpack.Decoder[Told], body: bytes) -> Told | None:
     try:
         return decoder.decode(body)
-    except (msgspec.MsgspecError, ValueError, RecursionError):  # invalid UTF-8, or deeply nested arrays
+    except msgspec.MsgspecError, ValueError, RecursionError:  # invalid UTF-8, or deeply nested arrays
         return None
 
 

@@ -47,7 +47,7 @@ def _read_certificates(path: Path) -> list[_Certificate]:
     text = path.read_text(encoding="utf-8", errors="replace")
     try:
         return [_parse_certificate(ssl.PEM_cert_to_DER_cert(pem)) for pem in _PEM.findall(text)]
-    except (ValueError, IndexError):
+    except ValueError, IndexError:
         return []
 
 

@@ -28,7 +28,7 @@ from __future__ import annotations
 import hashlib
 import json
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Final, TypeAlias, TypeVar, assert_never
+from typing import Final, assert_never
 
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
@@ -39,7 +39,7 @@ from oneleader.spec.source import NOWHERE
 
 FORM: Final = 1
 
-Form: TypeAlias = "bool | int | str | Sequence[Form] | None"
+type Form = bool | int | str | Sequence[Form] | None
 """The canonical form, which is serialized as JSON and hashed."""
 
 RELEASED: Final[Mapping[str, tuple[str, ...]]] = {
@@ -354,10 +354,9 @@ class _BodyEncoder:
                 assert_never(expression)
 
 
-DeclarationT = TypeVar("DeclarationT", ir.ProcessKind, ir.Message, ir.Variable, ir.Timer)
-
-
-def _sort_by_name(declared: Iterable[DeclarationT]) -> list[DeclarationT]:
+def _sort_by_name[DeclarationT: (ir.ProcessKind, ir.Message, ir.Variable, ir.Timer)](
+    declared: Iterable[DeclarationT],
+) -> list[DeclarationT]:
     return sorted(declared, key=lambda declaration: declaration.name)
 
 

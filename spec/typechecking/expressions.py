@@ -241,7 +241,7 @@ def check_values(
             )
         else:
             pairs.append((expression, shape))
-    return tuple(run_all_checks([lambda w=w, type_=type_: check_value(w, type_, context, names) for w, type_ in pairs]))  # type: ignore[misc]
+    return tuple(run_all_checks([lambda w=w, type_=type_: check_value(w, type_, context, names) for w, type_ in pairs]))
 
 
 # Names, fields, calls ------------------------------------------------------------------------------------------------
@@ -358,7 +358,7 @@ def _check_call(
         case "size":
             return ir.Size(check_set(arguments[0], context, names), types.NAT, span)
         case "min" | "max":
-            left, right = run_all_checks([lambda a=a: check_number(a, context, names) for a in arguments])  # type: ignore[misc]
+            left, right = run_all_checks([lambda a=a: check_number(a, context, names) for a in arguments])
             operator = ir.Operator.MINIMUM if name == "min" else ir.Operator.MAXIMUM
             return ir.Arithmetic(operator, left, right, sum_type(operator, left, right), span)
         case "successor" | "predecessor":
@@ -489,7 +489,7 @@ def _check_set_literal(
         type_ = process_in(sole_element.type)
         if type_ is not None and sole_element in context.narrowed:
             return to_singleton_set(sole_element, type_, names)
-    members = run_all_checks([lambda e=e: process_of(e, context, names) for e in elements])  # type: ignore[misc]
+    members = run_all_checks([lambda e=e: process_of(e, context, names) for e in elements])
     kind = members[0].type
     assert isinstance(kind, types.ProcessType)
     for element, written in zip(members, elements, strict=True):
@@ -721,7 +721,7 @@ def _check_membership(tree: syntax.Binary, context: Context, names: Names) -> ir
     element = check_expression(tree.left, context, names)
     if isinstance(tree.right, syntax.SetLiteral) and tree.right.elements:
         elements = tree.right.elements
-        alternatives = run_all_checks([lambda e=e: check_expression(e, context, names, element.type) for e in elements])  # type: ignore[misc]
+        alternatives = run_all_checks([lambda e=e: check_expression(e, context, names, element.type) for e in elements])
         for alternative, text in zip(alternatives, elements, strict=True):
             if not (is_assignable(alternative.type, element.type) or is_assignable(element.type, alternative.type)):
                 raise report_mismatch(alternative.type, f"`{element.type}`", text.span, names)

@@ -10,13 +10,12 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
-from typing import TypeAlias
 
 from oneleader.spec import syntax
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.traversal import contains_node, walk_nodes
 
-Declaration: TypeAlias = (
+Declaration = (
     syntax.HandlerItem
     | syntax.ProcedureItem
     | syntax.DefinitionItem
@@ -25,7 +24,7 @@ Declaration: TypeAlias = (
     | syntax.WritesItem
     | syntax.MappingPart
 )
-Slot: TypeAlias = tuple[str, str | int]
+type Slot = tuple[str, str | int]
 """A place for a process type: a procedure, a definition, one end of a message, or another declaration by its `id`."""
 
 _TIMER_QUERIES = frozenset({"armed", "elapsed"})

@@ -12,7 +12,6 @@ from dataclasses import replace
 from functools import partial
 from itertools import chain
 from pathlib import Path
-from typing import TypeVar
 
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
@@ -53,9 +52,6 @@ from oneleader.spec.typechecking.settings import check_fairness, check_faults, c
 from oneleader.spec.typechecking.size_limits import check_size_limits
 from oneleader.spec.typechecking.timing import CLOCK_WORDS, check_timing
 from oneleader.spec.types import BOOL, MapType, SetType
-
-Item = TypeVar("Item", bound=syntax.Item)
-Made = TypeVar("Made")
 
 
 def load(path: Path | str) -> tuple[Protocol, tuple[Diagnostic, ...]]:
@@ -202,11 +198,11 @@ def _check_timed_spec(protocol: Protocol) -> tuple[Diagnostic, ...]:
 # Helpers -------------------------------------------------------------------------------------------------------------
 
 
-def _select_items(file: syntax.File, kind: type[Item]) -> list[Item]:
+def _select_items[Item: syntax.Item](file: syntax.File, kind: type[Item]) -> list[Item]:
     return [item for item in file.items if isinstance(item, kind)]
 
 
-def _attempt(make: Callable[[], Made]) -> Made | None:
+def _attempt[Made](make: Callable[[], Made]) -> Made | None:
     """Return `make()`, or None if it reported an error."""
     try:
         return make()
@@ -214,13 +210,15 @@ def _attempt(make: Callable[[], Made]) -> Made | None:
         return None
 
 
-def _check_items(file: syntax.File, kind: type[Item], make: Callable[[Item, Names], Made], names: Names) -> list[Made]:
+def _check_items[Item: syntax.Item, Made](
+    file: syntax.File, kind: type[Item], make: Callable[[Item, Names], Made], names: Names
+) -> list[Made]:
     """Apply `make` to each declaration of the given class, omitting those for which it reports an error."""
     results = (_attempt(lambda item=item: make(item, names)) for item in _select_items(file, kind))  # type: ignore[misc]
     return [result for result in results if result is not None]
 
 
-def _require_at_most_one(file: syntax.File, kind: type[Item], what: str, names: Names) -> None:
+def _require_at_most_one[Item: syntax.Item](file: syntax.File, kind: type[Item], what: str, names: Names) -> None:
     for duplicate in _select_items(file, kind)[1:]:
         names.report("E0209", f"`{what}` is declared twice", duplicate.span, "remove this duplicate")
 

@@ -20,9 +20,7 @@ class SleepingServer(Server):
 
 
 @pytest.fixture
-def server(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Server]:
-    """Start a server on a system without `os.waitid`, such as macOS before Python 3.13."""
-    monkeypatch.delattr("os.waitid", raising=False)
+def server(tmp_path: Path) -> Iterator[Server]:
     started = SleepingServer(tmp_path)
     started.start()
     yield started

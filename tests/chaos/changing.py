@@ -36,7 +36,7 @@ STUCK = 180.0
 STAYS_OUT = "stays out of elections, because it does not know how it voted"
 WAS_REMOVED = "it can join only under a new name"
 
-Steps = AsyncGenerator[None, None]
+Steps = AsyncGenerator[None]
 """What the operator does; it yields wherever faults may happen."""
 
 

@@ -88,5 +88,5 @@ def _began(pid: int) -> int:
         return 0
     try:
         return int(Path(f"/proc/{pid}/stat").read_text(encoding="utf-8").rpartition(")")[2].split()[19])
-    except (OSError, IndexError):
+    except OSError, IndexError:
         return -1

@@ -4,6 +4,7 @@ touches neither."""
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 import sys
 import sysconfig
@@ -14,7 +15,6 @@ from pathlib import Path
 import pytest
 
 from tests.paths import ROOT
-from tests.support.archives import unpack_tar
 
 pytestmark = pytest.mark.slow
 
@@ -138,7 +138,7 @@ def install_form(form: str, world: World) -> dict[str, str]:
         case "wheel" | "sdist":
             world.pip("install", "--no-deps", str(built(form, folder)))
         case "editable sdist":
-            unpack_tar(built("sdist", folder), folder)
+            shutil.unpack_archive(built("sdist", folder), folder)
             (unpacked,) = (path for path in folder.iterdir() if path.is_dir())
             world.pip("install", "--no-deps", "--editable", str(unpacked))
         case "git":

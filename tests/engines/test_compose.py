@@ -38,7 +38,7 @@ def engine(tmp_path_factory):
         host.write("/etc/docker/daemon.json", '{"dns": ["10.77.0.11"]}')  # Its own address, not a public server.
         host.run("systemctl enable --now docker")
         path = "ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin"
-        host.run(f"tar -C /engines/image -c . | docker import --change '{path}' - python:3.12-slim")
+        host.run(f"tar -C /engines/image -c . | docker import --change '{path}' - python:3.15-slim")
         bundle(host.shared / "production", "production")
         yield host
 

@@ -148,7 +148,6 @@ def test_signal_ends_the_work_and_releases_the_lock(file_url: str, work: str) ->
 def test_task_stops_although_its_work_has_leaked_a_cancellation(
     file_url: str, caplog: pytest.LogCaptureFixture
 ) -> None:
-    """Before Python 3.13, a `TaskGroup` whose child fails leaves its task marked as being cancelled."""
     events = []
 
     async def work(token: int) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import re
+import shutil
 import subprocess
 import sys
 import tomllib
@@ -19,7 +20,6 @@ from oneleader.codegen.python.relocation import relocate_modules
 from oneleader.codegen.python.wheel import EXTRAS
 from tests.locks.stores_support import STORES, Store
 from tests.paths import ROOT
-from tests.support.archives import unpack_tar
 from tests.support.ports import free_ports
 
 pytestmark = pytest.mark.slow
@@ -123,7 +123,7 @@ def test_wheel_has_the_code_of_every_runtime_module(wheel: Path) -> None:
 
 
 def test_source_distribution_builds_the_same_wheel(wheel: Path, tmp_path: Path) -> None:
-    unpack_tar(build(ROOT / "lite", "sdist", tmp_path / "sdist"), tmp_path / "unpacked")
+    shutil.unpack_archive(build(ROOT / "lite", "sdist", tmp_path / "sdist"), tmp_path / "unpacked")
     (project,) = (tmp_path / "unpacked").iterdir()
     assert read_wheel(build(project, "wheel", tmp_path / "wheel")) == read_wheel(wheel)
 

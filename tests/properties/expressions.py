@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
-from typing import NamedTuple, Protocol, TypeVar
+from typing import NamedTuple, Protocol
 
 from oneleader.spec.types import (
     BOOL,
@@ -23,8 +23,6 @@ from oneleader.spec.types import (
     Type,
     is_number,
 )
-
-Item = TypeVar("Item")
 
 # How tightly operators bind, as in the grammar. What ends in an open expression (`exists ...: e`) binds loosest.
 OPEN, IMPLICATION, DISJUNCTION, CONJUNCTION, NEGATION, COMPARISON, SUM, PRODUCT, NEGATIVE, ATOM = range(10)
@@ -57,7 +55,7 @@ class Piece(NamedTuple):
 class Chooser(Protocol):
     """Where the randomness comes from. Shrinking leads to the first option, the least number, `chance` False."""
 
-    def pick(self, options: Sequence[Item]) -> Item: ...
+    def pick[Item](self, options: Sequence[Item]) -> Item: ...
 
     def number(self, low: int, high: int) -> int: ...
 

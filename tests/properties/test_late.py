@@ -70,7 +70,7 @@ def test_native_bounded_response_matches_reference(found: Explored, data: st.Dat
         expected = compute_worst_case_delay(
             whole, whole.protocol.properties[0], list_crash_groups(model, claim)[0], watched
         )
-    except (SearchStoppedError, SpecError):
+    except SearchStoppedError, SpecError:
         event("too much")
         assume(False)
     said = check_bounded_response(model, claim, Limits())

@@ -10,7 +10,7 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Callable, Mapping
 from types import ModuleType
-from typing import Any, ClassVar, TypeVar
+from typing import Any, ClassVar
 
 import pytest
 from hypothesis import HealthCheck, Phase, settings
@@ -41,12 +41,11 @@ SPLITS = (StepKind.PARTITION, StepKind.HEAL)
 DISARMING = {*ENDS, StepKind.RECOVER}
 """What leaves no timer armed, but for those that the first step after it sets."""
 
-Rule = TypeVar("Rule", bound=Callable[..., None])
 AT_ONCE = 8
 """The most messages that are delivered in a row."""
 
 
-def needs(*kinds: StepKind) -> Callable[[Rule], Rule]:
+def needs[Rule: Callable[..., None]](*kinds: StepKind) -> Callable[[Rule], Rule]:
     """For a rule that needs a step of these kinds to be possible now."""
     return precondition(lambda machine: machine.possible(*kinds))
 

@@ -74,7 +74,7 @@ def test_native_stays_check_matches_reference(found: Explored) -> None:
                 expected.append(check_stays_with_quorum(model, model.protocol.properties[0], watched).reason)
                 if expected[-1].holds is False:
                     break
-        except (SearchStoppedError, SpecError):
+        except SearchStoppedError, SpecError:
             event("too much")
             assume(False)
         with (
@@ -124,7 +124,7 @@ def test_native_stabilization_check_matches_reference(found: Explored, data: st.
             expected, fills_link = check_stays_without_quorum(of, of.protocol.properties[0], watched)
             if expected is not Reason.STEADY_STATE_BEYOND_BOUNDS or not model.caps.declared:
                 break
-    except (SearchStoppedError, SpecError):
+    except SearchStoppedError, SpecError:
         event("too much")
         assume(False)
     said = check_stabilization(model, claim, Limits())

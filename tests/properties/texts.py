@@ -20,7 +20,7 @@ class Lines(NamedTuple):
     """A line with the block below it, or with a body that may stand on it or below."""
 
     line: list[Part]
-    block: "Sequence[Lines]" = ()
+    block: Sequence[Lines] = ()
     body: Sequence[Part] = ()
 
 

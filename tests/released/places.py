@@ -7,8 +7,6 @@ import tempfile
 from functools import cache
 from pathlib import Path
 
-from tests.support.archives import unpack_tar
-
 AB86A01 = Path(__file__).parent / "ab86a01"
 DEBF372C = Path(__file__).parent / "debf372c"
 V0_2_0 = Path(__file__).parent / "5a99942a"
@@ -53,5 +51,5 @@ def extract(archive):
     if archive.suffix == ".whl":
         shutil.unpack_archive(archive, directory, "zip")
     else:
-        unpack_tar(archive, directory)
+        shutil.unpack_archive(archive, directory)
     return directory

@@ -2,14 +2,14 @@
 
 import json
 import lzma
+import shutil
 
 from tests.released.places import DEBF372C
 from tests.released.today import answer
-from tests.support.archives import unpack_tar
 
 
 def unpack(archive, directory):
-    unpack_tar(archive, directory)
+    shutil.unpack_archive(archive, directory)
     return directory / "certificate"
 
 

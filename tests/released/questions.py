@@ -39,7 +39,7 @@ def told(port: int, path: str) -> str | None:
     try:
         with urlopen(f"http://127.0.0.1:{port}{path}", timeout=5) as found:
             return str(found.read().decode())
-    except (OSError, URLError):
+    except OSError, URLError:
         return None
 
 

@@ -7,11 +7,9 @@ import selectors
 import time
 from collections.abc import Callable, Coroutine
 from concurrent.futures import Future
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
-
-T = TypeVar("T")
 
 
 class IdleClockSelector(selectors.DefaultSelector):
@@ -29,7 +27,7 @@ class IdleClockSelector(selectors.DefaultSelector):
         return events
 
 
-def run_at_once(work: Callable[[], T], worker: object = None) -> Future[T]:
+def run_at_once[T](work: Callable[[], T], worker: object = None) -> Future[T]:
     """Stand in for a disk thread, so that the event loop is not idle while it waits for the disk."""
     future: Future[T] = Future()
     try:
@@ -39,7 +37,7 @@ def run_at_once(work: Callable[[], T], worker: object = None) -> Future[T]:
     return future
 
 
-def run_on_idle_clock(main: Coroutine[Any, Any, T]) -> T:
+def run_on_idle_clock[T](main: Coroutine[Any, Any, T]) -> T:
     """Run `main` like `asyncio.run`, but with a `time.monotonic` that never passes the next timer.
 
     All nodes and services must run in this event loop, because other processes keep the real time.

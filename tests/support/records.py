@@ -18,7 +18,7 @@ from collections.abc import Callable, Generator
 from dataclasses import asdict, dataclass, field
 from functools import cached_property
 from pathlib import Path
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import pytest
 
@@ -38,9 +38,6 @@ class ToolResult:
         compare=False,
         repr=False,
     )
-
-
-Result = TypeVar("Result", bound=ToolResult)
 
 
 class Record(NamedTuple):
@@ -74,7 +71,7 @@ def _encode(result: ToolResult) -> str:
     return json.dumps({name: value for name, value in asdict(result).items() if name != "output"}, separators=",:")
 
 
-def _decode(kind: type[Result], text: str) -> Result:
+def _decode[Result: ToolResult](kind: type[Result], text: str) -> Result:
     return kind(**{name: tuple(value) if type(value) is list else value for name, value in json.loads(text).items()})
 
 
@@ -95,7 +92,7 @@ class Recorder:
     def _results(self) -> dict[str, str]:
         return {record.key: record.result for record in read_records(self._path)}
 
-    def recall(self, kind: type[Result], inputs: object, run: Callable[[], Result]) -> Result:
+    def recall[Result: ToolResult](self, kind: type[Result], inputs: object, run: Callable[[], Result]) -> Result:
         key = hashlib.sha256(json.dumps([kind.__name__, inputs]).encode()).hexdigest()[:KEY_HEX_DIGITS]
         recorded = self._results.get(key)
         if recorded is not None and not self._must_run:
@@ -161,7 +158,7 @@ def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(_recorder)
 
 
-def recall(kind: type[Result], inputs: object, run: Callable[[], Result]) -> Result:
+def recall[Result: ToolResult](kind: type[Result], inputs: object, run: Callable[[], Result]) -> Result:
     """Return the recorded result for `inputs`, or call `run`.
 
     Args:

@@ -5,14 +5,11 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Callable
-from typing import TypeVar
 
 TIMEOUT_SECONDS = 120.0
 
-T = TypeVar("T")
 
-
-def eventually(probe: Callable[[], T | None], description: str = "the condition") -> T:
+def eventually[T](probe: Callable[[], T | None], description: str = "the condition") -> T:
     """Call `probe` until it returns something other than None or False, and return that."""
     deadline = time.monotonic() + TIMEOUT_SECONDS
     while (value := probe()) is None or value is False:

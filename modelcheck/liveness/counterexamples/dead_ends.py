@@ -6,7 +6,6 @@ import time
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import TypeVar
 
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.counterexamples.blocked_run import (
@@ -34,14 +33,13 @@ from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.immutable import immutable
 
-T = TypeVar("T")
 MAX_DEAD_END_CANDIDATES = 6
 """The number of evenly spaced states for which the checker tries to show a dead end beyond the bounds."""
 MAX_RANKED_CANDIDATES = 24
 """The same, for the states that are most likely to be dead ends."""
 
 
-def sample_evenly(states: Sequence[T], count: int = MAX_DEAD_END_CANDIDATES) -> Sequence[T]:
+def sample_evenly[T](states: Sequence[T], count: int = MAX_DEAD_END_CANDIDATES) -> Sequence[T]:
     """Return at most `count` evenly spaced elements, including the first."""
     return states[:: -(-len(states) // count)] if states else states
 

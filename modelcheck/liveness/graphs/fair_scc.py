@@ -312,10 +312,10 @@ def find_fair_cycle(edges: Edges, members: Flags, promises: FairnessSets, start:
             wanted |= members
             wanted[list(due[unsatisfied])] = False
         moving = promises.moving.get(unsatisfied, 0)
-        of_action = ((edges.action == unsatisfied) | ((edges.shifts & moving) > 0)) & members[edges.origin]
-        of_action &= edges.target != BEYOND
-        of_action[of_action] &= members[edges.target[of_action]]
-        wanted[edges.origin[of_action]] = True
+        is_step = ((edges.action == unsatisfied) | ((edges.shifts & moving) > 0)) & members[edges.origin]
+        is_step &= edges.target != BEYOND
+        is_step[is_step] &= members[edges.target[is_step]]
+        wanted[edges.origin[is_step]] = True
         current = walk_to(wanted)
         if not is_satisfied(unsatisfied):
             path.append(next(step for step in paths.steps(current) if step[0] == unsatisfied or step[2] & moving))

@@ -124,5 +124,5 @@ def examine_steady_state(compiled: CompiledModel, limits: Limits, words: Words) 
 
 def _is_always_busy(timely: Graph) -> bool:
     """Return whether a graph has deliveries but no tick, which is the only fault-free step of the kind `FAULT`."""
-    kinds = {timely.compiled.actions[action].sort for action in np.unique(copy_edges(timely).action)}
+    kinds = {timely.compiled.actions[action].sort for action in np.unique(copy_edges(timely).action).tolist()}
     return ActionKind.DELIVER in kinds and ActionKind.FAULT not in kinds

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
-from typing import TypeVar
 
 from oneleader.modelcheck.liveness.models.untried_calls import (
     add_untried_calls,
@@ -16,11 +15,12 @@ from oneleader.modelcheck.liveness.models.untried_calls import (
 from oneleader.modelcheck.liveness.results import BaseResult, LivenessResult, Reason, RecoversResult
 from oneleader.modelcheck.semantics.model import Model
 
-ResultT = TypeVar("ResultT", bound=BaseResult)
 CUT_SHORT = (Reason.TIME_BEYOND_BOUNDS, Reason.BOUND_BEFORE_GOAL)
 
 
-def count_untried_calls(model: Model, result: ResultT, search: Callable[[Model], ResultT]) -> ResultT:
+def count_untried_calls[ResultT: BaseResult](
+    model: Model, result: ResultT, search: Callable[[Model], ResultT]
+) -> ResultT:
     """Return a result about every run, or an unknown one if a run can use up its arguments before the goal.
 
     `search` repeats the search that gave the result, in another model.

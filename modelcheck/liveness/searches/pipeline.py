@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import field, replace
 from itertools import count
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness.graphs.checkpoint import seconds_left
@@ -33,11 +33,9 @@ from oneleader.spec.analysis.time_assumptions import describe_timing
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property, PropertyKind
 
-ResultT = TypeVar("ResultT", bound=BaseResult)
-
 
 @immutable
-class LivenessTask(Generic[ResultT]):
+class LivenessTask[ResultT: BaseResult]:
     """The check of one property, which can take several searches.
 
     Attributes:
@@ -106,7 +104,7 @@ class LivenessTask(Generic[ResultT]):
             return None
 
 
-def search_with_rising_bounds(
+def search_with_rising_bounds[ResultT: BaseResult](
     increments: Sequence[int], search: Callable[[int], ResultT], is_blocked: Callable[[ResultT], bool]
 ) -> ResultT:
     """Repeat a search with each increment of the bounds while its result `is_blocked` by them.

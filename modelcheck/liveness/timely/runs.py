@@ -7,12 +7,11 @@ import math
 from collections.abc import Callable, Collection, Sequence
 from copy import copy
 from random import Random
-from typing import NamedTuple, Self, TypeVar
+from typing import NamedTuple, Self
 
 from oneleader.modelcheck.liveness.timely.cluster import Cluster, Effect, Locals
 from oneleader.modelcheck.semantics.model import Name, Step, StepKind
 
-T = TypeVar("T")
 SEED = 1
 JITTER = 1e-6
 """The milliseconds by which a timer may be late, so that timers that are due together fire in any order."""
@@ -82,7 +81,7 @@ class Run:
             if cluster.states[self.locals[timer.process]].armed[timer.position]:
                 self._reset(number)
 
-    def choose(self, options: Sequence[T]) -> T:
+    def choose[T](self, options: Sequence[T]) -> T:
         """Return a random element. Only `random()` has the same results in every version of Python."""
         return options[int(self.random() * len(options))]
 

@@ -13,7 +13,7 @@ from contextlib import ExitStack
 from ctypes import byref, c_int, c_uint32, c_uint64, c_void_p
 from pathlib import Path
 from threading import Lock
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from oneleader.modelcheck.native.bindings.engine import NumberOverflowError, Words
 from oneleader.modelcheck.native.compilation.build import build, load
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from numpy import uint8
     from numpy.typing import NDArray
 
-PackedStates: TypeAlias = "bytes | NDArray[uint8]"
+type PackedStates = bytes | NDArray[uint8]
 """Concatenated packed states. Ray copies an array only into its object store, but copies bytes again on the way out."""
 
 BUCKETS = 64

@@ -157,7 +157,7 @@ def identify_compilers() -> tuple[str, ...]:
     """Return a value that changes when a candidate compiler or its options change. It is empty if there is none."""
     try:
         return tuple(map(_identify_compiler, filter(None, (*find_compilers(), find_quick_compiler()))))
-    except (CompilerNotFoundError, OSError):
+    except CompilerNotFoundError, OSError:
         return ()
 
 

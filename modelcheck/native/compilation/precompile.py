@@ -9,15 +9,12 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from pathlib import Path
-from typing import TypeVar
 
 from oneleader.modelcheck.analysis.reductions import Reductions, compute_reductions
 from oneleader.modelcheck.base.run import Lookahead, RunContext
 from oneleader.modelcheck.native.compilation.build import Build, Target, make_engine_target
 from oneleader.modelcheck.native.compilation.program import emit_engine_unit
 from oneleader.modelcheck.semantics.model import Model
-
-T = TypeVar("T")
 
 
 @contextmanager
@@ -51,7 +48,7 @@ def finish_build(target: Target, run: RunContext) -> Path:
         return build.wait(run)
 
 
-def prepare(key: object, compute: Callable[[], T], run: RunContext) -> T:
+def prepare[T](key: object, compute: Callable[[], T], run: RunContext) -> T:
     """Return `compute()`, and save the result for the next `take_prepared` with an equal key."""
     result = take_prepared(key, compute, run)
     if run.lookahead is not None:
@@ -59,7 +56,7 @@ def prepare(key: object, compute: Callable[[], T], run: RunContext) -> T:
     return result
 
 
-def take_prepared(key: object, compute: Callable[[], T], run: RunContext) -> T:
+def take_prepared[T](key: object, compute: Callable[[], T], run: RunContext) -> T:
     """Return the result that `prepare` saved for `key`, or else `compute()`."""
     results = [] if run.lookahead is None else run.lookahead.results
     for index, (saved_key, _) in enumerate(results):

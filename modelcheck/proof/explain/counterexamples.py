@@ -418,7 +418,7 @@ def explore_checks(
             if on_verdict is not None:
                 verdict, failure = judge_finished_check(verdict, check, options)
                 on_verdict(verdict)
-        except (EngineUnavailableError, SpecError):
+        except EngineUnavailableError, SpecError:
             return None
         raise_if_interrupted(verdict)
         if failure is not None:
@@ -437,7 +437,7 @@ def _run_bounded_search(proof: Proof, size: int | None, run: RunContext) -> Proo
             outcome = bounded.search(
                 setting, bounded.Limits(BMC_DEPTH, run=run.within_cpu(budgets.BMC_SECONDS).quiet()), only
             )
-        except (UnprovableError, ValueError):
+        except UnprovableError, ValueError:
             continue
         if outcome.ended is bounded.BmcStatus.INTERRUPTED:
             raise KeyboardInterrupt

@@ -71,7 +71,7 @@ def repeat_stored_proof(attempts: Attempts, run: RunContext) -> Proof | Reason:
         if not tried.issuperset(attempts.options.sizes) or not any(attempts.options.sizes):
             return Reason.NOT_APPLICABLE
         whole, *others = (_repeat(outline, attempts, run) for outline in outlines)
-    except (lzma.LZMAError, msgspec.DecodeError, SpecError):
+    except lzma.LZMAError, msgspec.DecodeError, SpecError:
         return Reason.NOT_APPLICABLE
     is_covered = all(covers_network(part.original, attempts.assumptions, part.network) for part in (whole, *others))
     if not whole.proved or not is_covered:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import nullcontext
 from functools import partial
-from typing import TypeVar
 
 from oneleader.modelcheck.base.executor import call_worker, process_pool
 from oneleader.modelcheck.base.ray_executor import submit_to_cluster
@@ -13,11 +12,8 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.threads import is_fork_safe
 from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE, always
 
-ItemT = TypeVar("ItemT")
-ResultT = TypeVar("ResultT")
 
-
-def map_forked(
+def map_forked[ItemT, ResultT](
     work: Callable[[ItemT], ResultT],
     items: Sequence[ItemT],
     run: RunContext,
@@ -42,7 +38,7 @@ def map_forked(
         return list(cache.map(key, items, partial(pool.map, call_worker), is_final))
 
 
-def map_distributed(
+def map_distributed[ItemT, ResultT](
     work: Callable[[ItemT], ResultT], items: Sequence[ItemT], run: RunContext, key: object
 ) -> list[ResultT]:
     """Call `map_forked`, or its equivalent on the cluster if the run has one.

@@ -10,7 +10,7 @@ from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import field, replace
 from functools import cache, partial
 from types import SimpleNamespace
-from typing import Any, TypeVar
+from typing import Any
 
 from oneleader.modelcheck.base.cpu_limit import CpuLimitError, NoResultError, call_in_child, limit_cpu
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
@@ -21,8 +21,6 @@ from oneleader.modelcheck.proof.trusted.solver_packages import MissingSolverErro
 from oneleader.modelcheck.proof.trusted.solver_packages import import_solver
 from oneleader.modelcheck.proof.trusted.z3_parameters import borrow_z3_parameters
 from oneleader.spec.immutable import immutable
-
-T = TypeVar("T")
 
 
 def require_solvers() -> None:
@@ -142,12 +140,12 @@ class Z3Pool:
     run: RunContext
     timeouts: dict[str, tuple[float, list[SolverResponse]]] = field(default_factory=dict)
 
-    def submit(self, function: Callable[..., T], *arguments: object) -> Future[T]:
+    def submit[T](self, function: Callable[..., T], *arguments: object) -> Future[T]:
         """Schedule a call of a function that uses Z3."""
         with defer_interrupts():
             return self.executor.submit(function, *arguments)
 
-    def call(self, function: Callable[..., T], *arguments: object) -> T:
+    def call[T](self, function: Callable[..., T], *arguments: object) -> T:
         """Call a function that uses Z3, and return its result. Raises like `run.wait`."""
         return self.run.wait(self.submit(function, *arguments))
 

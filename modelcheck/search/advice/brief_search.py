@@ -32,7 +32,7 @@ def search_briefly(model: Model, options: Options) -> Exploration | None:
         options.run.check()
         with defer_checks(options.run) as unchecked:
             result = search_safety(model, options.with_run(unchecked), lambda _: None)
-    except (OutOfTimeError, EngineUnavailableError):
+    except OutOfTimeError, EngineUnavailableError:
         return None
     raise_if_interrupted(result)
     return result

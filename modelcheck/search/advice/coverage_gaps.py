@@ -144,7 +144,7 @@ def _probe_row(
             probe_options = replace(options.with_limits(stop_at_violation=False), faults=faults)
             try:
                 probe_verdict = run_check(safety_only, Check(bound, (higher,)), probe_options)
-            except (EngineUnavailableError, SpecError):
+            except EngineUnavailableError, SpecError:
                 continue  # The raised bound is invalid, or too large for the engine.
             outcomes = [search.outcome for search in probe_verdict.explorations if search.outcome is not None]
             newly_covered = uncovered - blocking_bounds.keys() - _find_uncovered(protocol, outcomes)

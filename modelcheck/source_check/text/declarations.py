@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import TypeVar, assert_never
+from typing import assert_never
 
 from oneleader.modelcheck.source_check.text.values import List, Map, Process, Record, SpecRuntimeError, Value
 from oneleader.spec import syntax
 from oneleader.spec.source import NOWHERE
 
-ItemT = TypeVar("ItemT")
 Type = syntax.TypeExpression
 
 
@@ -54,7 +53,7 @@ class Declarations:
         self.may_read_peers = has_constants and "quorum" in self.definitions
         """Whether a handler may depend on the constants of other processes."""
 
-    def select(self, item_class: type[ItemT]) -> list[ItemT]:
+    def select[ItemT](self, item_class: type[ItemT]) -> list[ItemT]:
         return [item for item in self.items if isinstance(item, item_class)]
 
     def resolve_kind(self, written: syntax.Word | None) -> str | None:

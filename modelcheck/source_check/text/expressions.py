@@ -232,7 +232,8 @@ class Evaluator:
         values = [self.evaluate(argument, scope) for argument in arguments]
         if name in self.spec.definitions:
             return self.apply(self.spec.definitions[name], values, process, scope)
-        match name, *values:
+        call: list[Value] = [name, *values]
+        match call:
             case "quorum", members:
                 return self.is_majority(members)
             case "size", elements:

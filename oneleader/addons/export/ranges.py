@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import TypeVar, assert_never
+from typing import assert_never
 
 from oneleader.addons.export.instance import find_start_handlers
 from oneleader.spec import protocol as ir
@@ -20,7 +20,6 @@ from oneleader.spec.instance import Instance
 from oneleader.spec.traversal import inline_definitions, walk_expression
 from oneleader.spec.types import IntType, NatType, NumberType, Type, find_numeric_type, kind_of
 
-Key = TypeVar("Key")
 Numeric = NatType | IntType | NumberType
 Environment = dict[str, Interval]
 """The intervals of the running process's numeric variables."""
@@ -298,5 +297,5 @@ def _join_environments(environments: list[Environment]) -> Environment:
     return joined
 
 
-def _widen(known: dict[Key, Interval], key: Key, interval: Interval) -> None:
+def _widen[Key](known: dict[Key, Interval], key: Key, interval: Interval) -> None:
     known[key] = hull(known[key], interval) if key in known else interval

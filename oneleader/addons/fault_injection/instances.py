@@ -146,11 +146,8 @@ class Copy:
         if self.process is None or self.process.returncode is not None:
             return False
         try:
-            if hasattr(os, "waitid"):
-                return os.waitid(os.P_PID, self.process.pid, os.WEXITED | os.WNOHANG | os.WNOWAIT) is None
-            # macOS has no os.waitid before Python 3.13, and os.waitpid would take the exit status from the event loop.
-            return os.getpgid(self.process.pid) == self.process.pid
-        except (ChildProcessError, ProcessLookupError):
+            return os.waitid(os.P_PID, self.process.pid, os.WEXITED | os.WNOHANG | os.WNOWAIT) is None
+        except ChildProcessError:
             return False
 
     def read_output(self) -> str:

@@ -7,7 +7,7 @@ import enum
 import re
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from oneleader.addons.fault_injection.lease_status import GROUP, BadRequestError, InvalidError
 
@@ -38,7 +38,7 @@ class Field(NamedTuple):
     """Whether a zero value differs from an absent field, as for a pointer in Go."""
 
 
-Schema: TypeAlias = Mapping[str, Field]
+type Schema = Mapping[str, Field]
 
 TYPE_META: Schema = {"apiVersion": Field(1, Type.STRING), "kind": Field(2, Type.STRING)}
 _OWNER_REFERENCE: Schema = {

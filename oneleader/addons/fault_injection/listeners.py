@@ -9,7 +9,7 @@ import struct
 from collections.abc import AsyncIterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from oneleader.addons.fault_injection.faults import FaultKind
 from oneleader.addons.fault_injection.lease_api import Key
@@ -125,11 +125,8 @@ class Server(Protocol):
     def delete(self) -> None: ...
 
 
-SomeFront = TypeVar("SomeFront", bound=Endpoint)
-
-
 @contextlib.asynccontextmanager
-async def listen_on_endpoint(front: SomeFront) -> AsyncIterator[SomeFront]:
+async def listen_on_endpoint[SomeFront: Endpoint](front: SomeFront) -> AsyncIterator[SomeFront]:
     """Listen on a dedicated port while the context lasts."""
     with _bind_socket(0) as kept:  # reserve the port while connections are refused
         front.port = kept.getsockname()[1]

@@ -170,7 +170,7 @@ class _Proxy:
                     await self._forward(scope, receive, send_with_timeout)
         except _ClientDisconnectedError:
             return
-        except (TimeoutError, httpcore.TimeoutException):
+        except TimeoutError, httpcore.TimeoutException:
             status, reason = HTTPStatus.GATEWAY_TIMEOUT, "The request timed out."
         except (httpcore.NetworkError, httpcore.ProtocolError) as problem:
             status = HTTPStatus.BAD_GATEWAY

@@ -68,7 +68,7 @@ class Leadership:
             async with asyncio.timeout(REQUEST_TIMEOUT_SECONDS):
                 response = await self._pool.request("GET", self._url)
             status = ANSWERS.decode(response.content)
-        except (TimeoutError, httpcore.TimeoutException):
+        except TimeoutError, httpcore.TimeoutException:
             self._handle_failure("the sidecar did not respond in time")
         except httpcore.ConnectError as problem:
             if _is_refused(problem):

@@ -104,7 +104,7 @@ async def open_token_proxy(
         except ServerUnreachableError as problem:
             log.warning("%s", problem)
             _close(writer, encode_fatal_error("08001", str(problem)))
-        except (OSError, TimeoutError, asyncio.IncompleteReadError):
+        except OSError, TimeoutError, asyncio.IncompleteReadError:
             pass  # the client disconnected or timed out
         finally:
             _close(writer)

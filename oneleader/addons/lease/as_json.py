@@ -153,7 +153,7 @@ def analysis_to_json(
         )
         for report in reports
     ]
-    fields = asdict(_make_analysis_part(elector, analysis)) | {"exit_status": status}
+    fields: dict[str, Any] = asdict(_make_analysis_part(elector, analysis)) | {"exit_status": status}
     return to_builtins(LeaseFile(**fields, programs=programs, conditional=any(report.unread for report in reports)))
 
 

@@ -152,7 +152,7 @@ def decode_json(text: str) -> str:
         if "@message" in record:  # HashiCorp's logger has a key for each value that its text has after the message.
             values = " ".join(f"{key}={_format_value(value)}" for key, value in record.items() if key[:1] != "@")
             return f"{record.get('@timestamp', '')} {record.get('@module', '')}: {record['@message']}: {values}"
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return text
     inner = next((record[key] for key in WRAPPER_KEYS if isinstance(record.get(key), str)), None)
     return text if inner is None else decode_json(COLOUR_CODE.sub("", inner).rstrip("\r\n"))

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from enum import Enum
 from itertools import chain, tee
-from typing import TypeVar, assert_never
+from typing import assert_never
 
 from oneleader.addons.diff.alignment import iter_aligned_models
 from oneleader.addons.diff.describe import explain_divergence
@@ -248,10 +248,7 @@ def _search_difference(pair: InclusionProblem, options: Options, at_first: int) 
     )
 
 
-ResultT = TypeVar("ResultT")
-
-
-def _search_in_two_stages(
+def _search_in_two_stages[ResultT](
     search: Callable[[Options], ResultT], is_cut: Callable[[ResultT], bool], options: Options, at_first: int
 ) -> ResultT:
     """Search with an unoptimized build and a small memory budget, and search in full only if that runs out.

@@ -99,7 +99,7 @@ def _read_settings(config: Path) -> dict[str, Any]:
     """Return the keys of a configuration. Errors in the file are left for the node to report."""
     try:
         return tomllib.loads(read_text(config))
-    except (OSError, TextDecodeError, tomllib.TOMLDecodeError):
+    except OSError, TextDecodeError, tomllib.TOMLDecodeError:
         return {}
 
 

@@ -85,7 +85,7 @@ def _find_needs(
         options = Options(limits, EngineOptions(reduced_after=CHECK_THRESHOLD_STATES))
         unattended = replace(unattended, properties=claims)
         explorations = run_check(unattended, check, options, reuse=is_reuse_enabled()).explorations
-    except (SpecError, EngineUnavailableError):
+    except SpecError, EngineUnavailableError:
         return None
     raise_if_interrupted(*explorations)
     if any(exploration.answer is not Answer.HOLDS for exploration in explorations):

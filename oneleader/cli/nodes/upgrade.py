@@ -11,7 +11,6 @@ from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 from click.exceptions import Exit
 
@@ -65,7 +64,6 @@ from oneleader.spec.builtin import choose_display_names
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.typechecking.overrides import parse_faults, parse_network
 
-ResultT = TypeVar("ResultT")
 ARGUMENTS = ("old", "new", "begin", "back", "stop", "save")
 """The fields of the options that leave the default time limit in place, apart from those about the output."""
 
@@ -196,7 +194,7 @@ def _find_obstacle(change: SpecChange) -> str:
     return ""
 
 
-def exit_if_incompatible(asked: Callable[[], ResultT]) -> ResultT:
+def exit_if_incompatible[ResultT](asked: Callable[[], ResultT]) -> ResultT:
     """Return the result of `asked()`. Exit with status 2 if the specs cannot share a cluster or no engine can run."""
     try:
         return asked()

@@ -112,7 +112,7 @@ def _can_build_rollback(old: Protocol, new: Protocol, world: World) -> bool:
     """Return whether `--upgrades` accepts the two specs in the opposite order."""
     try:
         require_buildable(old, build_unchecked_cluster(new, old, world.begun).succession)
-    except (IncompatibleSpecsError, InputError):
+    except IncompatibleSpecsError, InputError:
         return False
     return True
 

@@ -32,7 +32,7 @@ def _make_name_completer(pattern: str) -> Completer:
         specs = [file for word in words if (file := locate_spec(Path(word))).is_file()]
         try:
             text = read_text(specs[0]) if specs else ""
-        except (OSError, TextDecodeError):
+        except OSError, TextDecodeError:
             return ()
         return map(CompletionItem, re.findall(pattern, text, re.MULTILINE))
 

@@ -58,7 +58,7 @@ def holds_counterexample(file: Path) -> bool:
             return False
         shown = json.loads(file.read_bytes())["shows"]
         return shown is None or shown["result"] == "violated"
-    except (OSError, ValueError, KeyError, TypeError, RecursionError):
+    except OSError, ValueError, KeyError, TypeError, RecursionError:
         return False
 
 

@@ -16,7 +16,7 @@ def parse_memory(text: str | None) -> int:
     number, unit = (short[:-1], short[-1]) if short and short[-1].isalpha() else (short, "")
     try:
         amount = float(number) * (units[unit] if unit else 1)
-    except (ValueError, KeyError):
+    except ValueError, KeyError:
         fail(f"--memory: invalid size `{text}` (examples: 8G, 500M)")
     if amount < 1:
         fail("--memory: expected at least 1 byte")

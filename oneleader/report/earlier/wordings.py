@@ -6,7 +6,7 @@ Formats 1 and 2 embed no wording, so `templates/format_1` and `templates/format_
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 
@@ -14,15 +14,13 @@ from oneleader.report.earlier.formats import FIRST_FORMAT_WITH_WORDING
 from oneleader.report.model import Fact, Part, PropertyRow, QuotableClaim, Statement, Text, ToleranceRow, get_kind
 from oneleader.report.wording import Wording, load_wording
 
-T = TypeVar("T")
-
 
 def load_wording_for(report_format: int) -> Wording:
     """Return the wording of a format whose pages do not embed one, or else this release's."""
     return load_wording(f"format_{report_format}") if report_format < FIRST_FORMAT_WITH_WORDING else load_wording()
 
 
-def map_statements(value: T, convert: Callable[[Statement], Text]) -> T:
+def map_statements[T](value: T, convert: Callable[[Statement], Text]) -> T:
     """Return a report, or a part of one, with every statement converted, starting with the innermost."""
     result: Any = value
     if isinstance(value, tuple):
@@ -47,7 +45,7 @@ def list_statements(value: object) -> list[Statement]:
     return found
 
 
-def restrict_to_wording(value: T, wording: Wording) -> T:
+def restrict_to_wording[T](value: T, wording: Wording) -> T:
     """Remove the items of lists and the remarks for which a wording has no phrase."""
     result: Any = value
     if isinstance(value, tuple):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.modelcheck.base.executor import open_workers
@@ -17,14 +17,11 @@ from oneleader.spec.protocol import Protocol as Spec
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 
-ResultT_co = TypeVar("ResultT_co", covariant=True)
-ResultT = TypeVar("ResultT")
 
-
-class Task(Protocol[ResultT_co]):
+class Task[ResultT](Protocol):
     """A self-contained unit of work that can be sent to another process."""
 
-    def __call__(self, processes: Processes) -> ResultT_co: ...
+    def __call__(self, processes: Processes) -> ResultT: ...
 
 
 Workers = Callable[[Sequence[Task[Any]]], Iterator[Any]]
@@ -58,7 +55,7 @@ def _open_worker(name: str, text: str, files: Mapping[str, str]) -> Iterator[Cal
     with load_processes(check(Source(name, text))[0], files) as processes:
         compiled = compile_processes(processes)
 
-        def run_task(task: Task[ResultT]) -> ResultT:
+        def run_task[ResultT](task: Task[ResultT]) -> ResultT:
             if compiled is not None:
                 # An interrupt would be lost if it arrived in a callback from C.
                 with suppress(UnsupportedRunError), defer_interrupts():
@@ -68,6 +65,6 @@ def _open_worker(name: str, text: str, files: Mapping[str, str]) -> Iterator[Cal
         yield run_task
 
 
-def run_tasks(work: Workers, tasks: Sequence[Task[ResultT]]) -> Iterable[ResultT]:
+def run_tasks[ResultT](work: Workers, tasks: Sequence[Task[ResultT]]) -> Iterable[ResultT]:
     """Run tasks that have the same result type, and return their results."""
     return work(tasks)

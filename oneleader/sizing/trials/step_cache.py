@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Hashable, Mapping
-from typing import Any, Generic, TypeVar, assert_never
+from typing import Any, assert_never
 
 import msgspec
 
@@ -20,10 +20,8 @@ FAILS, DISABLED, LEADS, WRITES, IGNORED, ONLY_REPLIES, ACKNOWLEDGED, CHANGES_MEM
     1 << bit for bit in range(9)
 )
 
-KeyT = TypeVar("KeyT", bound=Hashable)
 
-
-class Numbering(Generic[KeyT]):
+class Numbering[KeyT: Hashable]:
     """Consecutive numbers for values, in the order of their first use."""
 
     def __init__(self, first: int = 0) -> None:
@@ -65,7 +63,7 @@ class StepCache:
         """Return the address of a step. `argument` is the index of the sender, or the bit set of a quorum test."""
         try:
             record = array("q", self._take_step(*self.states.get(state), event, argument))
-        except (Impossible, NumberTooLargeError, OverflowError):
+        except Impossible, NumberTooLargeError, OverflowError:
             record = array("q", (FAILS, 0, 0, 0))
         self._records.append(record)
         return record.buffer_info()[0]

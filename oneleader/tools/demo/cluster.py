@@ -194,7 +194,7 @@ async def ask(port: int, path: str) -> str:
             writer.write(f"GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n".encode())
             head, _, body = (await reader.read(-1)).partition(b"\r\n\r\n")
             return body.decode() if b" 200 " in head.partition(b"\r\n")[0] else ""
-    except (OSError, TimeoutError):
+    except OSError, TimeoutError:
         return ""
     finally:
         if writer is not None:

@@ -62,7 +62,7 @@ class Link:
         self._passing.add(task)
         try:
             await self._relay(reader, writer)
-        except (OSError, asyncio.CancelledError):
+        except OSError, asyncio.CancelledError:
             pass
         finally:
             self._passing.discard(task)

@@ -7,7 +7,6 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import asynccontextmanager
 from functools import lru_cache
 from importlib.resources import files
-from typing import TypeVar
 
 import msgspec
 from msgspec import structs
@@ -133,8 +132,7 @@ class SaveRequest(Part, frozen=True):
     """The content that the page expects the file to have."""
 
 
-Body = TypeVar("Body")
-Question = Callable[[Body], object]
+type Question[Body] = Callable[[Body], object]
 
 
 def create_application(
@@ -210,7 +208,7 @@ async def _stream_lines(workers: Workers, task: bytes) -> AsyncIterator[bytes]:
         await asyncio.shield(run_in_threadpool(lambda: workers.release(worker, idle=idle)))
 
 
-def _make_endpoint(asked: type[Body], answer: Question[Body]) -> Callable[[Request], Awaitable[Response]]:
+def _make_endpoint[Body](asked: type[Body], answer: Question[Body]) -> Callable[[Request], Awaitable[Response]]:
     """Wrap a function as a JSON endpoint. Invalid input produces a `Rejection` response."""
 
     async def answering(request: Request) -> Response:

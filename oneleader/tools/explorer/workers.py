@@ -38,7 +38,7 @@ class Worker:
                 yield line
                 if msgspec.json.decode(line, type=WorkerMessage).__class__ is not Progress:
                     return
-        except (EOFError, OSError):
+        except EOFError, OSError:
             return
 
     def kill(self) -> None:

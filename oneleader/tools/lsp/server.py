@@ -8,7 +8,7 @@ import logging
 import os
 import signal
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import unquote
 
 from lsprotocol import types
@@ -26,8 +26,6 @@ DEBOUNCE_SECONDS = 0.02
 """The debounce delay in seconds between the last change and the analysis of a text."""
 TRIGGERS = (".", " ")
 """The characters after which editors request completions automatically."""
-
-Answer = TypeVar("Answer")
 
 
 class RequestFailedError(JsonRpcException):
@@ -73,7 +71,7 @@ class Server(LanguageServer):
             self.text_document_publish_diagnostics(types.PublishDiagnosticsParams(uri, diagnostics, opened.version))
 
 
-def _unless_refused(ask: Callable[[], Answer]) -> Answer:
+def _unless_refused[Answer](ask: Callable[[], Answer]) -> Answer:
     try:
         return ask()
     except RenameError as why:
@@ -199,7 +197,7 @@ def serve() -> None:
     """Serve one editor on standard input and output until it exits."""
     # A rejected rename is reported to the editor and should not be logged.
     logging.getLogger("pygls.protocol.json_rpc").addFilter(
-        lambda record: record.exc_info is None or not isinstance(record.exc_info[1], RequestFailedError)
+        lambda record: not record.exc_info or not isinstance(record.exc_info[1], RequestFailedError)
     )
     server = make_server()
     gc.freeze()  # scanning the imported objects would take longer than a response

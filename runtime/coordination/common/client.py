@@ -50,7 +50,7 @@ class Calls:
         self._watches: set[asyncio.Task[None]] = set()
 
     @contextlib.asynccontextmanager
-    async def turn(self) -> AsyncGenerator[None, None]:
+    async def turn(self) -> AsyncGenerator[None]:
         """Run one call once the earlier ones have finished. Raise `UnavailableError` when the timeout expires."""
         if self.closed:
             raise RuntimeError("this lock client is closed")

@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 import ssl
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, NamedTuple
 
 import msgspec
 
@@ -17,7 +17,6 @@ from oneleader.runtime.coordination.service import RejectedError, UnavailableErr
 if TYPE_CHECKING:
     import httpx
 
-AnswerT = TypeVar("AnswerT")
 ATTEMPTS_PER_ENDPOINT = 2
 """How many times each endpoint is tried. A keep-alive connection is often found to be broken only when it is used."""
 MAX_QUOTE_CHARACTERS = 200
@@ -32,7 +31,7 @@ class Reply(NamedTuple):
     body: bytes
     headers: Mapping[str, str]
 
-    def read(self, kind: type[AnswerT]) -> AnswerT:
+    def read[AnswerT](self, kind: type[AnswerT]) -> AnswerT:
         """Decode the JSON body as `kind`, accepting numbers written as strings. May raise `UnavailableError`."""
         return read_json(self.body, kind)
 
@@ -193,7 +192,7 @@ class Endpoints:
         return {**({} if content is None else {"Content-Type": "application/json"}), **self._headers()}
 
 
-def read_json(text: bytes, kind: type[AnswerT]) -> AnswerT:
+def read_json[AnswerT](text: bytes, kind: type[AnswerT]) -> AnswerT:
     """Decode `text` as `kind`. Raise `UnavailableError` if it is invalid, because the outcome is then unknown."""
     try:
         return msgspec.json.decode(text, type=kind, strict=False)
@@ -202,7 +201,7 @@ def read_json(text: bytes, kind: type[AnswerT]) -> AnswerT:
         raise UnavailableError(f"invalid response ({error}): {excerpt}") from error
 
 
-async def with_repeat(attempt: Callable[[], Awaitable[AnswerT | None]], times: int, what: str) -> AnswerT:
+async def with_repeat[AnswerT](attempt: Callable[[], Awaitable[AnswerT | None]], times: int, what: str) -> AnswerT:
     """Retry `attempt` up to `times` times until it returns a value, for requests that can conflict with others."""
     for _ in range(times):
         if (result := await attempt()) is not None:

@@ -8,7 +8,7 @@ import secrets
 import time
 from collections.abc import AsyncGenerator, Callable
 from contextlib import suppress
-from typing import NamedTuple, Protocol, TypeVar
+from typing import NamedTuple, Protocol
 
 import msgspec
 from msgspec.structs import replace
@@ -21,8 +21,6 @@ RESERVATION_SECONDS = 2.0
 """How long a waiter keeps its turn without renewing it. A waiter that crashes delays the others by at most this."""
 SHORT_TURN_SECONDS = 3 * POLL_INTERVAL_SECONDS
 """How long a client that is about to give up leaves a free lock to the waiter that has reserved it."""
-
-ValueT = TypeVar("ValueT")
 
 
 class Snapshot(NamedTuple):
@@ -41,7 +39,7 @@ class Snapshot(NamedTuple):
     restarted_at: float | None = None
     """For a store that a restart can make lose writes, the Unix time at which it last started."""
 
-    def decode(self, kind: type[ValueT]) -> ValueT:
+    def decode[ValueT](self, kind: type[ValueT]) -> ValueT:
         """Parse the record as JSON. An empty one gives the defaults. Raise `RejectedError` if it is damaged."""
         try:
             return msgspec.json.decode(self.text or "{}", type=kind)
@@ -166,7 +164,7 @@ class RecordLock:
             if token == self._released:
                 await self._clear(token)
 
-    async def freed(self) -> AsyncGenerator[None, None]:
+    async def freed(self) -> AsyncGenerator[None]:
         async for _ in self._calls.hints(self._watch):
             yield
 

@@ -7,7 +7,7 @@ import contextlib
 import time
 from collections.abc import Awaitable, Callable, Hashable, Iterator
 from dataclasses import dataclass
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Protocol
 
 from oneleader.runtime.coordination.common.client import WATCH_RESTART_SECONDS, Backoff
 from oneleader.runtime.coordination.service import UnavailableError
@@ -18,10 +18,6 @@ POOL_SIZE = 4
 
 class Closable(Protocol):
     def close(self) -> None: ...
-
-
-ResourceT = TypeVar("ResourceT", bound=Closable)
-ResultT = TypeVar("ResultT")
 
 
 @dataclass
@@ -58,7 +54,7 @@ def share_resources(loop: asyncio.AbstractEventLoop) -> Iterator[Registry]:
         del _registries[loop]
 
 
-class Handle(Generic[ResourceT]):
+class Handle[ResourceT: Closable]:
     """One client's reference to a resource, which is private unless the event loop shares its resources."""
 
     def __init__(self, key: Hashable, create: Callable[[], ResourceT]) -> None:
@@ -94,7 +90,7 @@ class Handle(Generic[ResourceT]):
                 entry.resource.close()
 
 
-class Pool(Generic[ResourceT]):
+class Pool[ResourceT: Closable]:
     """Up to `POOL_SIZE` connections to one server, each of which carries one request at a time."""
 
     def __init__(self) -> None:
@@ -102,7 +98,7 @@ class Pool(Generic[ResourceT]):
         self._slots = asyncio.Semaphore(POOL_SIZE)
         self._is_closed = False
 
-    async def run(
+    async def run[ResultT](
         self, connect: Callable[[], Awaitable[ResourceT]], request: Callable[[ResourceT], Awaitable[ResultT]]
     ) -> ResultT:
         """Make an idempotent request. Raise `UnavailableError` on failure."""
@@ -116,7 +112,7 @@ class Pool(Generic[ResourceT]):
         self._is_closed = True
         self._close_idle()
 
-    async def _use(self, connection: ResourceT, request: Callable[[ResourceT], Awaitable[ResultT]]) -> ResultT:
+    async def _use[ResultT](self, connection: ResourceT, request: Callable[[ResourceT], Awaitable[ResultT]]) -> ResultT:
         try:
             result = await request(connection)
         except BaseException:  # includes cancellation, since the reply would be mistaken for the next one

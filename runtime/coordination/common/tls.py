@@ -2,7 +2,7 @@
 
 The requirements match those of the servers' own clients. TLS 1.2 is accepted because it is ZooKeeper's default. CA
 certificates are accepted as in Go: some Kubernetes clusters use an intermediate CA, or one without the extensions that
-Python's default context requires since 3.13.
+Python's default context requires.
 """
 
 from __future__ import annotations

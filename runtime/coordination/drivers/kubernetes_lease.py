@@ -61,7 +61,7 @@ class ObservedRecord(NamedTuple):
             return False
         try:
             return abs(datetime.now(UTC) - datetime.fromisoformat(self.spec.renew_time or "")).total_seconds() > seconds
-        except (ValueError, TypeError):  # another client wrote it
+        except ValueError, TypeError:  # another client wrote it
             return True
 
 
@@ -79,5 +79,5 @@ def now(before: str | None = None) -> str:
         return moment
     try:
         return (datetime.strptime(before, FORM) + timedelta(microseconds=1)).strftime(FORM)
-    except (ValueError, OverflowError):  # another client wrote it
+    except ValueError, OverflowError:  # another client wrote it
         return moment

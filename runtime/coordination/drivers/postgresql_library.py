@@ -18,5 +18,5 @@ def load_function(name: str, result: Any, *parameters: Any) -> Callable[..., Any
     try:
         library = module.impl.pq if pq.__impl__ == "python" else ctypes.CDLL(module.__file__)
         return ctypes.CFUNCTYPE(result, *parameters)((name, library))
-    except (OSError, AttributeError):
+    except OSError, AttributeError:
         return None

@@ -170,7 +170,7 @@ class Session:
         errors = psycopg.errors
         try:
             await connection.fetch(self._settings + self._table.format_creation())
-        except (errors.UniqueViolation, errors.DuplicateTable, errors.DuplicateObject):  # a concurrent client
+        except errors.UniqueViolation, errors.DuplicateTable, errors.DuplicateObject:  # a concurrent client
             pass
         except (errors.InsufficientPrivilege, errors.InvalidSchemaName) as error:
             raise RejectedError(

@@ -7,20 +7,18 @@ import socket
 import ssl
 from collections.abc import Coroutine
 from pathlib import Path
-from typing import Any, TypeAlias, TypeVar
+from typing import Any
 
 from oneleader.runtime.coordination.common.tls import is_tls_rejection
 from oneleader.runtime.coordination.service import RejectedError, UnavailableError
 from oneleader.runtime.transport.addresses import Address
 
-Reply: TypeAlias = "int | str | list[Reply] | None"
+type Reply = int | str | list[Reply] | None
 MAX_REPLY_BYTES = 1024 * 1024
 """The maximum size in bytes of one part of a reply."""
 BLOCKING_TIMEOUT_SECONDS = 0.25
 Peer = tuple[socket.AddressFamily, Any]
 """The family and the address of the socket to which a connection leads."""
-
-ResultT = TypeVar("ResultT")
 
 
 class RedisReplyError(UnavailableError):
@@ -137,7 +135,7 @@ async def connect_blocking(server: Address | Path, tls: ssl.SSLContext | None, p
     return Connection(stream := _BlockingStream(connected), stream)
 
 
-def run_blocking(coroutine: Coroutine[Any, Any, ResultT]) -> ResultT:
+def run_blocking[ResultT](coroutine: Coroutine[Any, Any, ResultT]) -> ResultT:
     """Run a coroutine that uses only blocking connections, and so never suspends."""
     try:
         coroutine.send(None)

@@ -219,7 +219,7 @@ async def hosting(
                 answer = await host.answer(msgspec.json.decode(line, type=Request))
                 writer.write(msgspec.json.encode(answer) + b"\n")
                 await writer.drain()
-        except (OSError, ValueError, msgspec.MsgspecError):
+        except OSError, ValueError, msgspec.MsgspecError:
             pass  # the client has gone, or sent an invalid request
         finally:
             writers.discard(writer)

@@ -269,7 +269,7 @@ def ask(state: Path, request: MembersRequest, *, is_strict: bool = False) -> int
                 sys.stderr,
             )
             return INTERRUPTED
-        except (OSError, msgspec.DecodeError):  # the node was killed while reading or replying
+        except OSError, msgspec.DecodeError:  # the node was killed while reading or replying
             pass
     alternative = ", or on another node" if request.subcommand in ("members", "move-leader") else ""
     print_fitted(f"the node has stopped: repeat the command after it restarts{alternative}", sys.stderr)

@@ -9,16 +9,13 @@ import threading
 import time
 from collections.abc import AsyncGenerator, Callable, Generator, Mapping
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from oneleader.runtime.node.application.errors import NodeFailedError
 
-OutputsT = TypeVar("OutputsT")
-Result = TypeVar("Result")
-
 
 @dataclass(frozen=True)
-class Snapshot(Generic[OutputsT]):
+class Snapshot[OutputsT]:
     """What a node had decided and stored at one moment. The node may have taken further steps since."""
 
     outputs: OutputsT
@@ -64,7 +61,7 @@ class SnapshotFeed:
             self._has_ended = True
             self._wake_readers()
 
-    def watch(self, timeout: float | None = None) -> Generator[PlainSnapshot, None, None]:
+    def watch(self, timeout: float | None = None) -> Generator[PlainSnapshot]:
         """Yield the latest snapshot whenever it has changed. Raise `TimeoutError` after `timeout` seconds in all."""
         changed = threading.Event()
         deadline = None if timeout is None else time.monotonic() + timeout
@@ -78,7 +75,7 @@ class SnapshotFeed:
                 if deadline is not None and time.monotonic() >= deadline:
                     raise TimeoutError(f"no snapshot met the condition within {timeout:g} s; the last is {self.latest}")
 
-    async def watch_async(self, interval: float | None = None) -> AsyncGenerator[PlainSnapshot, None]:
+    async def watch_async(self, interval: float | None = None) -> AsyncGenerator[PlainSnapshot]:
         """Yield the latest snapshot whenever it has changed, and again after `interval` seconds without a change."""
         loop, changed = asyncio.get_running_loop(), asyncio.Event()
         with contextlib.closing(self._poll(lambda: loop.call_soon_threadsafe(changed.set))) as polls:
@@ -93,7 +90,7 @@ class SnapshotFeed:
                 else:
                     yield snapshot
 
-    def _poll(self, wake: Callable[[], object]) -> Generator[PlainSnapshot | None, None, None]:
+    def _poll(self, wake: Callable[[], object]) -> Generator[PlainSnapshot | None]:
         """Yield each new snapshot, or None if the reader has to sleep until `wake` is called."""
         seen = None
         try:
@@ -119,7 +116,7 @@ class SnapshotFeed:
                 wake()
 
 
-def refuse_awaitable(result: Result) -> Result:
+def refuse_awaitable[Result](result: Result) -> Result:
     """Return the result of a condition. Raise `TypeError` for an awaitable, which would always count as true."""
     if inspect.isawaitable(result):
         if inspect.iscoroutine(result):

@@ -9,7 +9,7 @@ from collections.abc import AsyncIterator, Callable, Mapping
 from concurrent.futures import Future
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from oneleader.runtime.base.daemon_thread import WorkerThread, start_in_thread
 from oneleader.runtime.configuration.settings import Settings
@@ -19,8 +19,6 @@ from oneleader.runtime.persistence.disk_watch import start_test_thread
 from oneleader.runtime.persistence.storage import CLOSE_TIMEOUT_SECONDS, Storage, StorageError
 from oneleader.runtime.persistence.write_queue import WriteQueue
 from oneleader.runtime.protocol.process import Process
-
-Result = TypeVar("Result")
 
 THREAD_NAME: Final = "oneleader disk"
 RELEASE_TIMEOUT_SECONDS: Final = 2 * CLOSE_TIMEOUT_SECONDS
@@ -73,7 +71,7 @@ class NodeDisk:
         finally:
             self._start_times.remove(started_at)
 
-    def start_test(self, test: Callable[[], Result]) -> asyncio.Future[Result]:
+    def start_test[Result](self, test: Callable[[], Result]) -> asyncio.Future[Result]:
         return start_test_thread(test)
 
     def block_until_written(self, deadline: float) -> None:
@@ -162,6 +160,6 @@ async def _wait_for_close(closing: Future[None]) -> None:
                 raise
 
 
-def _start_disk_thread(work: Callable[[], Result], worker: WorkerThread | None = None) -> Future[Result]:
+def _start_disk_thread[Result](work: Callable[[], Result], worker: WorkerThread | None = None) -> Future[Result]:
     """Start `work` in a thread. A node that closes while the interpreter exits can start none, but must still write."""
     return start_in_thread(work, THREAD_NAME, may_run_inline=True) if worker is None else worker.submit(work)

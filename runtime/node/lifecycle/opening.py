@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 import logging
 from collections.abc import AsyncIterator, Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from oneleader.runtime.cluster.address_book import AddressKeeper, restore_addresses
 from oneleader.runtime.cluster.address_reload import AddressReloader
@@ -32,11 +32,9 @@ from oneleader.runtime.transport.tcp import TcpTransport
 
 log = logging.getLogger("oneleader")
 
-NodeT = TypeVar("NodeT", bound=NodeCore)
-
 
 @contextlib.asynccontextmanager
-async def assemble_node(
+async def assemble_node[NodeT: NodeCore](
     settings: Settings,
     process: Process[Any, Any],
     recording: contextlib.AbstractContextManager[Callable[[TakenStep], None]] | None,

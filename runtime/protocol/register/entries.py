@@ -36,7 +36,7 @@ class EntryCodec:
         try:
             parts = zip(self._types.values(), msgspec.msgpack.decode(entry[2], type=list), strict=True)
             content = [msgspec.convert(part, type_) for type_, part in parts]
-        except (msgspec.MsgspecError, ValueError):
+        except msgspec.MsgspecError, ValueError:
             return None
         return dict(zip(self.variables, (*entry[:2], *content), strict=True))
 

@@ -28,7 +28,7 @@ def definitions(chance: random.Random) -> tuple[str, str]:
         text = re.sub("^network: .*", "network: loss, duplication, reordering", drawn, flags=re.MULTILINE)
         try:
             theory = export_lean(build_unbounded_instance(check(Source("drawn.elect", text))[0], None))
-        except (SpecError, InexpressibleError):
+        except SpecError, InexpressibleError:
             continue
         return text, theory.partition("structure Invariant")[0]
 

@@ -9,8 +9,6 @@ import sys
 import time
 from pathlib import Path
 
-import pytest
-
 from oneleader.addons.fault_injection.instances import ActivityPatterns, Copy
 from oneleader.addons.fault_injection.listeners import Endpoint
 from oneleader.addons.fault_injection.proxies import ExternalServer, ServerAddress
@@ -25,12 +23,7 @@ for word in ("wait", "lead", "lose", "lead"):
 """
 
 
-@pytest.mark.parametrize("has_waitid", [True, False])
-def test_copy_is_active_between_matching_lines_unless_paused_or_exited(
-    has_waitid: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    if not has_waitid:
-        monkeypatch.delattr("os.waitid", raising=False)
+def test_copy_is_active_between_matching_lines_unless_paused_or_exited(tmp_path: Path) -> None:
     printed = ActivityPatterns(since=re.compile(b"lead"), until=re.compile(b"lose"))
     command = (sys.executable, "-c", PROGRAM, str(tmp_path))
     copy = Copy(1, command, ExternalServer(ServerAddress("127.0.0.1", 1), 1), Endpoint(), tmp_path, printed, "")

@@ -94,7 +94,7 @@ def get_json(port: int) -> dict[str, Any] | None:
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/status", timeout=5) as answer:
             found: dict[str, Any] = json.load(answer)
             return found
-    except (OSError, urllib.error.URLError, ValueError):
+    except OSError, urllib.error.URLError, ValueError:
         return None
 
 

@@ -28,6 +28,6 @@ def is_found(test: ModuleType) -> bool:
     try:
         for number, line in test.LINES:
             test.compare(line, str(number))
-    except (Exception, pytest.fail.Exception):  # whatever a mistake leads to
+    except Exception, pytest.fail.Exception:  # whatever a mistake leads to
         return True
     return False

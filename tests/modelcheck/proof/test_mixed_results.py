@@ -28,7 +28,6 @@ from tests.modelcheck.proof.controls_support import assert_refuted, prove_as_wri
 from tests.modelcheck.proof.invariants.ic3.specs_support import CERTIFICATE, OWN, load_commits
 from tests.modelcheck.proof.trusted.certificate.write_support import changed, rechecked
 from tests.sizing.compare.made import prove_sizes
-from tests.support.archives import unpack_tar
 
 pytestmark = pytest.mark.slow
 
@@ -52,7 +51,7 @@ ON_WEAKEST_NETWORK = {"network": WEAKEST_NETWORK, "search": False}
 
 @pytest.fixture
 def certificate(tmp_path):
-    unpack_tar(CERTIFICATE, tmp_path)
+    shutil.unpack_archive(CERTIFICATE, tmp_path)
     return tmp_path / "certificate"
 
 

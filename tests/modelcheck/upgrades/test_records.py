@@ -115,7 +115,7 @@ def test_begin_of_another_shape_is_refused_without_a_crash(old, new, other, data
     try:
         generate_package(specs[1], follows=(compare_for_upgrade(*specs, begun), False))
         build_mixed_cluster(*specs, World(begun=begun), UpgradeMode.STOPPED)
-    except (UnsupportedConstructError, IncompatibleSpecsError):
+    except UnsupportedConstructError, IncompatibleSpecsError:
         return
     assert len(list_leaves("b", new)) == len(list_leaves("b", other))
 

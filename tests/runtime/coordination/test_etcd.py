@@ -34,7 +34,7 @@ def url(port: int) -> str:
 
 
 @contextlib.asynccontextmanager
-async def before(server: Server, first: dict[str, Said]) -> AsyncGenerator[int, None]:
+async def before(server: Server, first: dict[str, Said]) -> AsyncGenerator[int]:
     """Answers by itself when it is asked for one of these paths for the first time, and hands on the rest."""
 
     class Before(Standin):

@@ -308,7 +308,7 @@ async def test_bearer_token_is_refreshed_for_each_request(server: KubernetesStan
 @pytest.fixture
 def pod(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[KubernetesStandin]:
     """An API server as it is seen from a pod, whose service account has a token and the authority's certificate. That
-    lacks what Python 3.13 demands of one by default."""
+    lacks what Python demands of one by default."""
     signed_by = authority(tmp_path, "ca")
     tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
     files = signed_by.sign("server", "localhost")

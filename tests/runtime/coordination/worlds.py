@@ -8,7 +8,7 @@ import itertools
 import os
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from dataclasses import dataclass
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from bench.support.servers import Server
 from oneleader.runtime.coordination.addresses import service_at
@@ -21,7 +21,6 @@ from oneleader.runtime.coordination.service import Grant, LockService, Unavailab
 from oneleader.runtime.coordination.zookeeper import ZooKeeperLock
 from oneleader.runtime.transport.addresses import Address
 
-AnswerT = TypeVar("AnswerT")
 PATIENCE = 60.0
 """Seconds after which a test has failed, whatever the machine does."""
 LOCKS = itertools.count()
@@ -57,7 +56,7 @@ class World:
         return self.server if isinstance(self.server, Server) and self.again else None
 
     @contextlib.asynccontextmanager
-    async def lock(self) -> AsyncGenerator[Callable[..., LockService], None]:
+    async def lock(self) -> AsyncGenerator[Callable[..., LockService]]:
         """Makes clients of a lock of its own, and closes them."""
         name = f"lock{next(LOCKS)}-{os.getpid()}"
         made: list[LockService] = []
@@ -121,7 +120,7 @@ def hosted(server: Pausable) -> World:
 
 
 @contextlib.asynccontextmanager
-async def closing(*clients: LockService) -> AsyncGenerator[None, None]:
+async def closing(*clients: LockService) -> AsyncGenerator[None]:
     """Closes them in the end."""
     try:
         yield
@@ -145,7 +144,7 @@ async def granted_in_time(client: LockService, time_to_live: float) -> Grant:
         await asyncio.sleep(0.02)
 
 
-async def answered(call: Callable[[], Awaitable[AnswerT]]) -> AnswerT:
+async def answered[AnswerT](call: Callable[[], Awaitable[AnswerT]]) -> AnswerT:
     """What a call comes to as soon as the service can be reached again."""
     while True:
         with contextlib.suppress(UnavailableError):

@@ -134,7 +134,7 @@ def test_connection_closes_when_keep_alive_is_impossible(asked: str, tmp_path: P
 
 
 def test_open_connection_does_not_block_shutdown(tmp_path: Path) -> None:
-    """From Python 3.12 on, a server that is closed waits for those who are still connected."""
+    """A server that is closed waits for those who are still connected."""
 
     async def look(node: Node) -> None:
         async with serving(node, ANYWHERE) as where:

@@ -367,7 +367,7 @@ def found_in(folder: Path, files: Files) -> Fields | None:
     put(folder, files)
     try:
         return fields_of(folder)
-    except (ForeignStateError, StorageError):
+    except ForeignStateError, StorageError:
         return None
 
 

@@ -139,7 +139,7 @@ def test_peer_without_ca_signed_certificate_is_rejected(files: Files, how: str) 
                 reader, writer = await asyncio.open_connection(*addresses[ONE], ssl=context)
                 assert await reader.read() == b""
                 writer.transport.abort()
-            except (ssl.SSLError, ConnectionError):
+            except ssl.SSLError, ConnectionError:
                 pass
             await eventually_async(lambda: one.transport.stats.refused["tls"] > 0)
 

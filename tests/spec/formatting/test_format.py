@@ -169,7 +169,7 @@ class Width(int):
 
     compared = 0
 
-    def __add__(self, other: int) -> "Width":
+    def __add__(self, other: int) -> Width:
         return Width(int(self) + other)
 
     def __gt__(self, other: int) -> bool:

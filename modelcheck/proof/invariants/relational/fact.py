@@ -208,7 +208,8 @@ def list_mode_values(column: ir.Expression) -> list[ir.Constant]:
 
 def hash_rows(rows: Table) -> Keys:
     """Return a key for each row. A collision could mislead the search, but never the proof."""
-    return rows @ _list_hash_factors(rows.shape[1])
+    keys: Keys = rows @ _list_hash_factors(rows.shape[1])
+    return keys
 
 
 @lru_cache

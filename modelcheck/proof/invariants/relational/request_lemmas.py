@@ -117,6 +117,6 @@ def _list_acceptance_tests(protocol: Protocol, joined: Fact) -> list[tuple[ir.Ex
             }
             renaming = {**echoed, effect.trigger.sender: request.bound[1]}
             tests = tuple(part for part in effect.path if renaming.keys() >= set(list_free_locals(part)))
-            if not echoed.keys().isdisjoint(walk_nodes(tests)):
+            if any(node in echoed for node in walk_nodes(tests)):
                 ways.append(substitute_self(substitute_locals(tests, renaming), request.bound[0]))
     return list(dict.fromkeys(ways))

@@ -90,7 +90,7 @@ def prove_recovers(
                 return True
             lemmas = _encode_lemmas(setting, verified, run)
             return bool(lemmas) and is_proved((*known, *lemmas))
-        except (UnprovableError, MissingSolverError):
+        except UnprovableError, MissingSolverError:
             return False
 
     # The proof is for all constants at once, and each larger size asks for that of the small one.

@@ -75,7 +75,7 @@ def verify_report(folder: Path, claimed: CertificateContents) -> Iterator[str]:
         stored = read_text(folder / "report.md")
         if stored != adopt_rounding(render(claimed.text), stored, TOTAL_SECONDS):
             yield "report.md does not match the manifest"
-    except (OSError, TextDecodeError):
+    except OSError, TextDecodeError:
         yield "report.md cannot be compared with the manifest"
 
 

@@ -251,7 +251,7 @@ def _compare_obligations(
 def read_or_empty(path: Path) -> str:
     try:
         return read_text(path)
-    except (OSError, TextDecodeError):
+    except OSError, TextDecodeError:
         return ""
 
 
@@ -398,7 +398,7 @@ def _is_drup(path: Path) -> bool:
     """Return whether a file has the form of a refutation: DRUP steps that derive the empty clause."""
     try:
         return any(not step.clause and not step.deletes for step in [*read_drup(path.read_text(encoding="ascii"))])
-    except (ProofError, OSError, UnicodeDecodeError):
+    except ProofError, OSError, UnicodeDecodeError:
         return False
 
 

@@ -141,6 +141,6 @@ def apply_hint(
             query.take(query.parse_step(text))
         for assertion in query.assertions:  # Substitution adds up offsets, whose size is limited.
             Printer(setting).expression(assertion)
-    except (ValueError, IndexError, UnprovableError):
+    except ValueError, IndexError, UnprovableError:
         return None
     return query

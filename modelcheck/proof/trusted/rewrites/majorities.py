@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import replace
-from typing import TypeVar
 
 from oneleader.modelcheck.proof.trusted.fresh_variables import Purpose, make_variable
 from oneleader.modelcheck.proof.trusted.rewrites.named_counts import inline_counts
@@ -34,8 +33,6 @@ from oneleader.spec.traversal import (
 from oneleader.spec.typechecking.definitions import build_majority
 from oneleader.spec.types import BOOL, SetType, is_number
 
-CodeT = TypeVar("CodeT")
-
 
 def rewrite_majorities(protocol: Protocol) -> Protocol:
     """Rewrite the majority tests over each process type whose built-in `quorum` the protocol already uses.
@@ -50,7 +47,7 @@ def rewrite_majorities(protocol: Protocol) -> Protocol:
     def is_declared(test: ir.Expression) -> bool:
         return all(call.definition in built_in for call in _list_calls(test))
 
-    def rewrite(code: CodeT, kind: str | None) -> CodeT:
+    def rewrite[CodeT](code: CodeT, kind: str | None) -> CodeT:
         def rewrite_test(node: object) -> object:
             test = _match_majority(protocol, node, kind)
             if test is None or not is_declared(test):

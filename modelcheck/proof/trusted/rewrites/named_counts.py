@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import lru_cache
-from typing import TypeVar
 
 from oneleader.modelcheck.proof.trusted.set_sizes import match_peers
 from oneleader.spec import protocol as ir
@@ -15,7 +14,6 @@ from oneleader.spec.types import is_number
 
 Block = tuple[ir.Statement, ...]
 Bindings = Mapping[ir.Local, ir.Expression]
-NodeT = TypeVar("NodeT")
 
 
 @lru_cache(maxsize=8)
@@ -53,7 +51,7 @@ def _inline_block(protocol: Protocol, body: Block, outer: Bindings) -> Block:
     return tuple(statements)
 
 
-def _inline(protocol: Protocol, node: NodeT, bindings: Bindings) -> NodeT:
+def _inline[NodeT](protocol: Protocol, node: NodeT, bindings: Bindings) -> NodeT:
     inlined: NodeT = substitute_locals(node, bindings)
     return inlined if _counts(protocol, inlined) else node
 

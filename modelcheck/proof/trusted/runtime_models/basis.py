@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from itertools import product
-from typing import TypeVar
 
 from oneleader.modelcheck.proof.trusted.runtime_models.gaps import UnmetError
 from oneleader.modelcheck.proof.trusted.runtime_models.roles import (
@@ -22,8 +21,6 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import find_nodes, find_reads, walk_nodes, walk_with_callees
 from oneleader.spec.types import NatType, ProcessType
-
-T = TypeVar("T")
 
 NOT_LOCAL = ir.MessageQuantification | ir.LeaderQuantification | ir.IsUp | ir.IsPaused | ir.ElapsedTicks
 
@@ -119,7 +116,7 @@ def _is_local(protocol: Protocol, expression: ir.Expression) -> bool:
     )
 
 
-def select_clauses(candidates: Mapping[str, T], names: Sequence[str]) -> dict[str, T]:
+def select_clauses[T](candidates: Mapping[str, T], names: Sequence[str]) -> dict[str, T]:
     """Return the candidates with the given names. Raises UnmetError for any other name, as in a forged certificate."""
     for name in names:
         if name not in candidates:

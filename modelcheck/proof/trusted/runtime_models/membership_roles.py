@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from typing import TypeVar
 
 from oneleader.modelcheck.proof.trusted.effects import Effect, list_effects
 from oneleader.modelcheck.proof.trusted.runtime_models.gaps import UnmetError
@@ -26,8 +25,6 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import contains_node, find_nodes, inline_definitions, list_free_locals, walk_nodes
 from oneleader.spec.types import BOOL, NatType, OptionType, ProcessType, SetType
-
-ItemT = TypeVar("ItemT")
 
 
 @immutable
@@ -285,7 +282,7 @@ def _get_constant(effect: Effect) -> object:
     return value.value if isinstance(value, ir.Constant) else None
 
 
-def _take_first(items: Iterable[ItemT], requirement: str) -> ItemT:
+def _take_first[ItemT](items: Iterable[ItemT], requirement: str) -> ItemT:
     for item in items:
         return item
     raise UnmetError(requirement)

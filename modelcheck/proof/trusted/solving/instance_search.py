@@ -55,7 +55,7 @@ def find_instances(
         search = _Search(setting, obligation, goal, generations, run.within_cpu(seconds / len(EAGER_GENERATIONS)))
         try:
             return search.run()
-        except (OutOfTimeError, UndecidedError):
+        except OutOfTimeError, UndecidedError:
             run.check()
             result = InstanceResult(suspect=search.name_suspect())
         except ValueError:  # A quantifier cannot be instantiated.

@@ -1,6 +1,6 @@
 # An image for one node of raft-election. Put this file next to the wheel from `oneleader bundle`, and run:
 #     docker build -t raft-election .
-FROM python:3.12-slim
+FROM python:3.15-slim
 
 RUN groupadd --system --gid 10001 node \
     && useradd --system --uid 10001 --gid node --home-dir /var/lib/raft-election --shell /usr/sbin/nologin node \

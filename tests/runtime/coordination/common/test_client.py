@@ -128,7 +128,7 @@ async def test_unexpected_watch_error_propagates() -> None:
 
 
 @contextlib.asynccontextmanager
-async def endpoints(*ports: int, timeout: float = 10.0) -> AsyncGenerator[Endpoints, None]:
+async def endpoints(*ports: int, timeout: float = 10.0) -> AsyncGenerator[Endpoints]:
     made = Endpoints([f"http://127.0.0.1:{port}" for port in ports], "test", timeout, None, dict)
     try:
         yield made

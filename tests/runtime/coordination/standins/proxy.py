@@ -57,7 +57,7 @@ class Proxy:
             async with asyncio.TaskGroup() as both:
                 both.create_task(_pump(reader, other, self._there))
                 both.create_task(_pump(answers, writer, self._back))
-        except (OSError, ExceptionGroup, asyncio.CancelledError):
+        except OSError, ExceptionGroup, asyncio.CancelledError:
             pass
         finally:
             for each in (writer, other):
@@ -75,7 +75,7 @@ async def _pump(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, flow
 
 
 @contextlib.asynccontextmanager
-async def proxy_to(port: int) -> AsyncGenerator[Proxy, None]:
+async def proxy_to(port: int) -> AsyncGenerator[Proxy]:
     proxy = Proxy(port)
     server = await asyncio.start_server(proxy.accept, "127.0.0.1", 0)
     proxy.port = server.sockets[0].getsockname()[1]

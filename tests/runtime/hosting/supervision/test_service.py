@@ -137,7 +137,7 @@ def test_stalled_node_without_a_block_leads_only_if_no_peer_is_healthy():
 
 
 async def leak_cancellation():
-    """Leave the task marked as being cancelled, as a `TaskGroup` whose child fails does before Python 3.13."""
+    """Leave the task marked as being cancelled."""
     asyncio.current_task().cancel()
     with contextlib.suppress(asyncio.CancelledError):
         await asyncio.sleep(0)
