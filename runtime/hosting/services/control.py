@@ -46,7 +46,7 @@ async def serve_control(node: Node, state: Path, *, is_required: bool = False) -
 
     If the socket `is_required`, the node does not lead while a full disk keeps it from writing the control file.
     """
-    clients: dict[asyncio.Task[None], asyncio.StreamWriter] = {}
+    clients: set[asyncio.Task[None]] = set()
 
     def on_connect(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         if not is_trusted(writer.get_extra_info("socket"), os.geteuid()):
@@ -54,8 +54,9 @@ async def serve_control(node: Node, state: Path, *, is_required: bool = False) -
             return
         close_on_fork(writer.get_extra_info("socket"))
         task = asyncio.create_task(_serve_client(node, endpoint, reader, writer))
-        clients[task] = writer
-        task.add_done_callback(lambda _: clients.pop(task).transport.abort())
+        clients.add(task)
+        task.add_done_callback(clients.remove)
+        task.add_done_callback(lambda _: writer.transport.abort())
 
     with contextlib.ExitStack() as resources, contextlib.ExitStack() as listening:
         try:
