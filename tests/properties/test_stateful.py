@@ -90,6 +90,11 @@ class Cluster(RuleBasedStateMachine):
             self._take_step(found[0])
             self.both_agree()
 
+    @needs(StepKind.DELIVER_AND_KEEP)
+    @rule(data=st.data())
+    def duplicate(self, data: st.DataObject) -> None:
+        self._happen(data, self.possible(StepKind.DELIVER_AND_KEEP))
+
     @needs(StepKind.LOSE)
     @rule(data=st.data())
     def lose(self, data: st.DataObject) -> None:
