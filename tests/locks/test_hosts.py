@@ -18,7 +18,7 @@ from bench.support.servers import Server
 from tests.locks.stores_support import ENVIRONMENT, STORES, Store
 from tests.support.commands import cli_command
 from tests.support.ports import free_ports
-from tests.support.tools import UWSGI_PACKAGES
+from tests.support.tools import UWSGI
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 pytestmark = [
@@ -77,7 +77,7 @@ signals.worker_ready.connect(lambda **_: [task.delay(number) for number in range
 def run_host(directory: Path, store: Store, name: str, *arguments: str, **variables: str) -> Iterator[None]:
     """Run a program, then check what its workers recorded, and that SIGTERM ends it cleanly."""
     environment = {**ENVIRONMENT, "LOCK_URL": store.url, "LOCK_NAME": name, "HOME": str(directory), **variables}
-    command = arguments if arguments[0] == "uwsgi_python3" else (sys.executable, "-m", *arguments)
+    command = arguments if arguments[0] == str(UWSGI) else (sys.executable, "-m", *arguments)
     tokens = directory / "tokens"
     with subprocess.Popen(command, cwd=directory, env=environment, start_new_session=True) as process:
         try:
@@ -158,7 +158,7 @@ def test_uwsgi_workers(store: Store, name: str, tmp_path: Path, options: str) ->
     (port,) = free_ports(1)
     (tmp_path / "app.py").write_text(WORK)
     arguments = f"--master --die-on-term --processes 2 --http-socket 127.0.0.1:{port} -w app:wsgi {options}".split()
-    with run_host(tmp_path, store, name, "uwsgi_python3", *arguments, "--pythonpath", str(UWSGI_PACKAGES)):
+    with run_host(tmp_path, store, name, str(UWSGI), *arguments, "--virtualenv", sys.prefix):
         send_requests(port)
 
 

@@ -18,7 +18,7 @@ from oneleader.spec.types import (
     SetType,
     Type,
 )
-from tests.properties.expressions import Around, Defined, Expressions, Item, Sendable, Spot
+from tests.properties.expressions import Around, Defined, Expressions, Sendable, Spot
 
 NETWORKS = (
     "reliable",
@@ -54,7 +54,7 @@ class Tape:
         self.wide = wide
         self._features = {feature for feature in FEATURES if wide and self.chance(50)}
 
-    def pick(self, options: Sequence[Item]) -> Item:
+    def pick[Item](self, options: Sequence[Item]) -> Item:
         return options[self.number(0, len(options) - 1)]
 
     def number(self, low: int, high: int) -> int:

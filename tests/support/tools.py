@@ -19,8 +19,7 @@ JARS = Path("/usr/share/java")
 PSYCOPG_C = ROOT / "build" / "tools" / "psycopg-c"
 """The C extension of psycopg, which would replace the binary one if it were installed."""
 AIOSQLITE = ROOT / "build" / "tools" / "aiosqlite"
-UWSGI_PACKAGES = ROOT / "build" / "tools" / "uwsgi-packages"
-"""The dependencies of a lock, for the Python that uWSGI embeds."""
+UWSGI = ROOT / "build" / "tools" / "uwsgi" / "bin" / "uwsgi"
 ENGINES = ROOT / "build" / "tools" / "engines"
 """The file systems of hosts with systemd and Docker. They are built only for root, and other users skip their tests."""
 
@@ -94,7 +93,7 @@ FINDERS: dict[str, Callable[[], object]] = {
     "redis": RedisServer.installed,
     "systemd": _programs("systemd-analyze"),
     "tlc": lambda: shutil.which("java") and find_tlc_jar(),
-    "uwsgi": lambda: shutil.which("uwsgi_python3") and UWSGI_PACKAGES.is_dir(),
+    "uwsgi": UWSGI.exists,
     "valkey": _programs("valkey-server"),
     "zig": lambda: find_spec("ziglang"),
     "zookeeper": ZooKeeperServer.installed,

@@ -27,9 +27,9 @@ def _start_pysat(solvers: Any) -> None:
 
 
 PACKAGES = {
-    "cvc5": _Package("cvc5", "1.4.2", lambda cvc5: cvc5.InputParser(cvc5.Solver(cvc5.TermManager()))),
-    "python-sat": _Package("pysat.solvers", "1.9.dev24", _start_pysat),
-    "z3-solver": _Package("z3", "5.4.1.0", lambda z3: (z3.get_version_string(), z3.Z3_eval_smtlib2_string)),
+    "cvc5": _Package("cvc5", "1.5.0", lambda cvc5: cvc5.InputParser(cvc5.Solver(cvc5.TermManager()))),
+    "python-sat": _Package("pysat.solvers", "1.9.dev29", _start_pysat),
+    "z3-solver": _Package("z3", "5.5.0.0", lambda z3: (z3.get_version_string(), z3.Z3_eval_smtlib2_string)),
 }
 
 
