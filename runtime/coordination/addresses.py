@@ -83,7 +83,7 @@ class ClientSettings:
         if read("sslmode") or read("requiressl") or read("service") or read("sslrootcert") == "system":
             return False
         has_password = self.password or read("password") or read("passfile")
-        if not has_password and not os.path.exists(os.path.expanduser("~/.pgpass")):  # noqa: PTH110, PTH111 (pathlib raises without a readable home)
+        if not has_password and not os.path.exists(os.path.expanduser("~/.pgpass")):  # noqa: PTH110, PTH111 (pathlib raises without a home)
             return False
         in_url = ",".join(unquote(re.sub(r":[0-9]+$", "", host)).strip("[]") for host in self.hosts)
         hosts = read("hostaddr") or self.options.get("host") or in_url or read("host")

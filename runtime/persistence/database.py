@@ -19,6 +19,7 @@ import weakref
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Final
+from urllib.parse import quote
 
 from oneleader.runtime.base.durability import sync_to_disk
 from oneleader.runtime.persistence.copies import SLOTS, CopyLayout, choose_layout, encode_fields, recover_fields
@@ -183,7 +184,8 @@ def refuse_wal_mode(path: Path, file_lock: FileLock) -> None:
 def connect(path: Path, *, is_locked: bool) -> sqlite3.Connection:
     """Connect to an existing file, or raise `StorageError`. If it `is_locked` already, SQLite takes no lock."""
     # With `nolock=1`, SQLite would still see our lock, take it for a writer's, and not roll back a hot journal.
-    uri = f"{path.as_uri()}?mode=rw{'&vfs=unix-none' if is_locked else ''}"
+    # `Path.as_uri` would import the HTTP client here, which is slow and can fail after a change of user.
+    uri = f"file://{quote(bytes(path))}?mode=rw{'&vfs=unix-none' if is_locked else ''}"
     try:
         connection = sqlite3.connect(uri, uri=True, timeout=0, isolation_level=None, check_same_thread=False)
     except sqlite3.Error as error:

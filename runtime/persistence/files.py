@@ -57,10 +57,19 @@ def _check_may_create(path: Path, *, create: bool, may_be_lost: bool) -> None:
             f"The state file {path} does not exist, and creating it is not allowed. Check the path and its disk."
         )
     journal = journal_path(path)
-    if journal.exists() and not may_be_lost:
+    if is_present(journal) and not may_be_lost:
         # SQLite would replay the journal into the new file. Its own file was lost, or only half deleted.
         problem = f"The state file {path} is missing, but its journal, {journal.name}, exists."
         raise ForeignStateError(describe_unusable(problem, "the journal"))
+
+
+def is_present(path: Path) -> bool:
+    """Return whether a file exists. Unlike `Path.exists`, raise `OSError` if the disk fails or access is denied."""
+    try:
+        path.stat()
+    except FileNotFoundError, NotADirectoryError:
+        return False
+    return True
 
 
 def journal_path(path: Path) -> Path:

@@ -34,7 +34,7 @@ from oneleader.runtime.persistence.errors import (
 from oneleader.runtime.persistence.errors import StorageError as StorageError
 from oneleader.runtime.persistence.errors import StorageInUseError as StorageInUseError
 from oneleader.runtime.persistence.file_lock import FileLock, lock_database
-from oneleader.runtime.persistence.files import create_file
+from oneleader.runtime.persistence.files import create_file, is_present
 from oneleader.runtime.persistence.files import journal_path as journal_path
 from oneleader.runtime.persistence.files import state_exists as state_exists
 from oneleader.runtime.persistence.identity import CONFIGURED_WITH as CONFIGURED_WITH
@@ -145,13 +145,13 @@ class Storage:
         require_supported_sqlite()
         try:
             path = Path(path).resolve()
-            if not path.parent.is_dir():
+            if not (is_present(path.parent) and path.parent.is_dir()):
                 raise StorageError(
                     f"The directory {path.parent} for the node's state does not exist. Create it or change "
                     "the `state` path. If it existed before, check that its disk is mounted."
                 )
             if not state_exists(path, create=create, may_be_lost=after_loss is not None):
-                if after_loss is not None and journal_path(path).exists():
+                if after_loss is not None and is_present(journal_path(path)):
                     # An empty journal still shows that the file was lost, and SQLite replays nothing from it.
                     os.truncate(journal_path(path), 0)
                     new = after_loss

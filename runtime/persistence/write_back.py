@@ -25,7 +25,14 @@ from oneleader.runtime.persistence.errors import (
     describe_write_failure,
 )
 from oneleader.runtime.persistence.file_lock import FileLock, lock_database
-from oneleader.runtime.persistence.files import create_file, draft_file, journal_path, mark_as_lost, state_exists
+from oneleader.runtime.persistence.files import (
+    create_file,
+    draft_file,
+    is_present,
+    journal_path,
+    mark_as_lost,
+    state_exists,
+)
 from oneleader.runtime.persistence.identity import Identity, check_identity
 
 log = logging.getLogger("oneleader")
@@ -56,7 +63,7 @@ def write_back(held: HeldState, own_lock: FileLock | None, *, is_latest: bool) -
     with contextlib.ExitStack() as stack:
         is_own, lock = False, None
         try:
-            if exists := path.exists():
+            if exists := is_present(path):
                 is_own = own_lock is not None and own_lock.is_on(path)
                 lock = own_lock if is_own else lock_database(path)
                 if lock is not None and not is_own:

@@ -260,6 +260,14 @@ def test_missing_state_with_leftover_journal_is_rejected(stored: Path) -> None:
         Storage.open(stored / STATE, IDENTITY)
 
 
+def test_journal_that_cannot_be_examined_is_not_taken_for_a_first_start(tmp_path: Path) -> None:
+    journal = tmp_path / f"{STATE}-journal"
+    journal.symlink_to(journal)  # `stat` fails, as it does on a failing disk.
+    with pytest.raises(StorageError):
+        Storage.open(tmp_path / STATE, IDENTITY, after_loss={})
+    assert list(tmp_path.iterdir()) == [journal]
+
+
 def test_open_without_create_rejects_missing_file(tmp_path: Path) -> None:
     with pytest.raises(StorageError, match="does not exist, and creating it is not allowed"):
         Storage.open(tmp_path / STATE, IDENTITY, create=False)
