@@ -10,7 +10,7 @@ import pytest
 
 from oneleader.modelcheck.upgrades import merge_specs
 from oneleader.modelcheck.upgrades.mixed_cluster import World, build_mixed_cluster
-from oneleader.modelcheck.upgrades.renaming import Part, Renaming, apply_renaming
+from oneleader.modelcheck.upgrades.renaming import Renaming, apply_renaming
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
 from oneleader.spec.analysis.upgrade import IncompatibleSpecsError
 from oneleader.spec.protocol import Assign, OnAction, Protocol
@@ -184,7 +184,7 @@ def test_spec_may_have_action_named_install() -> None:
 
 
 def test_name_that_renaming_misses_is_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    def rename_wholes(part: Part, by: Renaming) -> Part:
+    def rename_wholes[Part](part: Part, by: Renaming) -> Part:
         return apply_renaming(part, replace(by, values={"st": "p1_st"} if by.values else {}))
 
     monkeypatch.setattr(merge_specs, "apply_renaming", rename_wholes)
