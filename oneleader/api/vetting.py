@@ -62,6 +62,7 @@ def vet(
     *,
     is_quick: bool = False,
     adds_faults: bool = True,
+    memory_bytes: int | None = None,
 ) -> Vetting:
     """Look for a violation as `check` does, but within a budget, and with restarts and lost messages.
 
@@ -72,6 +73,7 @@ def vet(
         deployed: The sizes that are known to be used, besides those of the checks.
         is_quick: Whether to run only the first check, for a command that does not rely on the result.
         adds_faults: Whether to add those faults, which real nodes always have.
+        memory_bytes: The limit of each search, if it is not that of `check`.
 
     Raises:
         InputError: A check cannot run.
@@ -81,6 +83,8 @@ def vet(
     if added == Options() and is_correct_built_in(protocol.name, protocol.source.text):
         return Vetting(Table(protocol), is_safe=True)  # The tests confirm that `check` finds nothing.
     default = build_default_options(ScheduleProver(), run.jobs)
+    if memory_bytes is not None:
+        default = default.with_limits(memory_bytes=memory_bytes)
     plan = CheckPlan(
         protocol,
         checks[:1] if is_quick else checks,

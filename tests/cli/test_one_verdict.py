@@ -1,10 +1,13 @@
 """With no option, no command and no function passes a spec that has a violation."""
 
+import csv
+
 import pytest
 
 from oneleader import api
 from oneleader.api import comparing
 from oneleader.modelcheck.base import budgets
+from oneleader.sizing.compare.as_csv import comparison_to_csv
 from tests.cli.elections import BROKEN, SOUND, edit
 from tests.cli.entry_points import collect_statuses
 from tests.compiler import needs_compiler
@@ -45,3 +48,21 @@ def test_a_plain_comparison_fails_for_a_checked_size_that_it_does_not_compare(mo
     plain, requested = (api.compare(protocol, nodes=nodes, trials=20, samples=2, prove=False) for nodes in (None, [3]))
     assert [(cell.name, cell.size) for cell in plain.table.violations] == [("crowded", (2,))]
     assert (plain.exit_status, plain.to_json()["exit_status"], requested.exit_status) == (1, 1, 0)
+
+
+@pytest.mark.usefixtures("few_steps", "reused_results")
+def test_a_violation_of_the_first_check_marks_the_compared_size(monkeypatch):
+    monkeypatch.setattr(comparing, "DEFAULT_NODES", (3,))
+    protocol = api.parse(SOUND + "safety unused: role == leader and term == 0 implies voted_for == self\n")
+    result = api.compare(protocol, trials=20, samples=2, prove=False)
+    rows = csv.DictReader(comparison_to_csv(result.comparison).splitlines())
+    assert (result.exit_status, [row["check"] for row in rows]) == (1, ["violated"])
+
+
+@pytest.mark.usefixtures("few_steps", "reused_results")
+def test_a_comparison_with_its_own_bounds_does_not_need_the_first_check(monkeypatch):
+    monkeypatch.setattr(comparing, "DEFAULT_NODES", (3,))
+    protocol = api.parse(edit(("check quick: 3 nodes, term <= 1", "check quick: 3 nodes")))
+    result = api.compare(protocol, bounds="term <= 1", trials=20, samples=2, prove=False, memory_bytes=2**28)
+    assert result.exit_status == 0
+    assert "cannot be checked" in result.to_text()

@@ -155,7 +155,7 @@ class Comparison:
     failed_check: tuple[Cell, ...] = ()
     """The violations that only the spec's first check has found, such as one with fewer nodes than were compared."""
     check_problem: str = ""
-    """A description of them, with the command that shows the run."""
+    """A description of them with the command that shows the run, or the reason why that check could not run."""
 
     @property
     def is_violated(self) -> bool:
@@ -164,6 +164,18 @@ class Comparison:
     @property
     def all_sizes(self) -> tuple[SizeResult, ...]:
         return (*self.of_sizes, *(size for size in self.placed_sizes if all(size is not own for own in self.of_sizes)))
+
+    def add_failed_check(self, cells: Sequence[Cell], problem: str) -> Comparison:
+        """Return the comparison with these violations, which also mark each compared size that they concern."""
+
+        def mark(size: SizeResult) -> SizeResult:
+            cell = next((cell for cell in cells if cell.size == size.sizes), None)
+            if cell is None:
+                return size
+            explored = replace(size.explored, answer=Answer.VIOLATED, reason=cell.reason, violated=cell.name)
+            return replace(size, explored=explored)
+
+        return replace(self, of_sizes=tuple(map(mark, self.of_sizes)), failed_check=tuple(cells), check_problem=problem)
 
     def get_size(self, placement: Placement) -> SizeResult:
         """Return the results for the placement's nodes that do not depend on the failures of zones."""
