@@ -178,4 +178,3 @@ class Progress:
     def end(self) -> None:
         if self._is_supported and self._token in self._progress.tokens:
             self._progress.end(self._token, types.WorkDoneProgressEnd())
-            del self._progress.tokens[self._token]
