@@ -25,7 +25,7 @@ CORRECT = {
     **{f"recipe-{name}": edit_production(name) for name in RECIPES},
 }
 BUILDERS = ("generate", "api.generate", "bundle", "run")
-FRAGILE = ("ring", "bully_timed", "curator_selector", "hosted_lock", "viewstamped")
+FRAGILE = ("ring", "bully_timed", "curator_selector", "hosted_lock", "viewstamped", "rewrite_loop_fix")
 """These specs do not survive the restarts and the lost messages that a real node has, so no node is built from them."""
 SHORT_QUEUES = ("etcd_election", "curator_latch")
 """These specs model one waiting client, so they support only two."""
