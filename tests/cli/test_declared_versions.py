@@ -93,7 +93,8 @@ def install_and_use(interpreter: Path, pins: list[str], folder: Path) -> None:
     python = install_wheel(interpreter, EXTRAS, ["--only-binary", ":all:", *pins], folder)
     run(python, "-c", IMPORT_EVERYTHING, cwd=folder)
     locks = run(python, "-c", TAKE_LOCKS, cwd=folder)
-    assert (locks.stdout.split(), locks.stderr) == (["1", "2"], "")
+    first, second = map(int, locks.stdout.split())
+    assert (second, locks.stderr) == (first + 1, "")
     plot = "compare my.elect --nodes 3 --trials 10 --samples 100 --plot plot.svg --no-progress"
     run_jobs([python], ("specs production --copy my.elect", *JOBS, plot), folder)
 

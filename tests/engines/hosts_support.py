@@ -15,7 +15,7 @@ from tests.support.tools import ENGINES
 from tests.support.waiting import eventually
 
 APP = "production-election"
-ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LANG": "C.UTF-8"}
+ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin:/usr/local/bin", "HOME": "/root", "LANG": "C.UTF-8"}
 NEEDS_ENGINES = [
     pytest.mark.external("engines"),
     pytest.mark.skipif(os.geteuid() != 0, reason="only root can boot the hosts"),
