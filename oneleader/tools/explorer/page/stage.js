@@ -74,7 +74,10 @@ function drawnProcess(name, process, at, labels, actor, picked, pick) {
     if (picked) classes.push("picked");
     const firstBaseline = labels.y - labels.height / 2 + 10;
     const button = pick ? { role: "button", tabindex: 0, "aria-pressed": String(picked), ...pressed(() => pick(name)) } : {};
-    return draw("g", { class: classes.join(" "), "aria-label": described(name, process), ...(pick ? button : { role: "img" }) },
+    // A button is named by its visible text, which is what a user of voice control says.
+    const said = described(name, process);
+    const semantics = pick ? { ...button, "aria-description": said } : { role: "img", "aria-label": said };
+    return draw("g", { class: classes.join(" "), ...semantics },
         draw("circle", { cx: at.x, cy: at.y, r: RADIUS }),
         leads ? draw("circle", { class: "ring", cx: at.x, cy: at.y, r: RADIUS + 5 }) : null,
         draw("text", { class: "name", x: at.x, y: at.y - 17 }, name),
@@ -181,7 +184,7 @@ export function stage(root, names, pick = null) {
     const narrow = root.clientWidth < 520;
     return {
         shown(frame, { picked = "", old = false } = {}) {
-            const focused = document.activeElement?.closest?.(".scene [role=button]")?.getAttribute("aria-label");
+            const focused = document.activeElement?.closest?.(".scene [role=button]")?.textContent;
             const messages = frame.messages.filter((message) => old || !message.old);
             const hidden = frame.messages.length - messages.length;
             const isCrowded = messages.length > MAX_DRAWN_MESSAGES;
@@ -201,7 +204,7 @@ export function stage(root, names, pick = null) {
             );
             root.classList.toggle("crowded", isCrowded && !narrow);
             root.replaceChildren(picture, isCrowded ? listMessages(messages, picked, pick) : "");
-            if (focused) [...root.querySelectorAll("[role=button]")].find((one) => one.getAttribute("aria-label") === focused)?.focus();
+            if (focused) [...root.querySelectorAll("[role=button]")].find((one) => one.textContent === focused)?.focus();
         },
     };
 }
