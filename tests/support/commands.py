@@ -27,6 +27,8 @@ DEPRECATION_FILTERS = (
     "error::DeprecationWarning",
     "error::PendingDeprecationWarning",
     "error::FutureWarning",
+    # Ray's own agents call this function, and a cluster cannot start without them.
+    "ignore:'asyncio.get_event_loop_policy' is deprecated:DeprecationWarning:ray._common.utils",
 )
 """The warning filters of a new interpreter, to which those of pytest do not apply."""
 
