@@ -31,8 +31,6 @@ SHORT_QUEUES = ("etcd_election", "curator_latch")
 """These specs model one waiting client, so they support only two."""
 FINITE = ("job_claim", "hosted_lock")
 """These specs stop granting on purpose, and `compare` is right to say that they cannot always elect a leader."""
-UNDECIDED = ("arbiter_fix",)
-"""The liveness search of this spec does not finish with 14 GB of memory, so only its random runs are tested."""
 
 
 def list_cases(texts, *arguments):
@@ -56,7 +54,7 @@ def test_no_entry_point_passes_a_known_bug(text, tmp_path):
 
 @pytest.mark.exhaustive
 @pytest.mark.usefixtures("reused_results")
-@pytest.mark.parametrize("name", [name for name in CORRECT if name not in UNDECIDED])
+@pytest.mark.parametrize("name", CORRECT)
 def test_no_entry_point_rejects_a_correct_spec(name, tmp_path):
     """An entry point may not support a spec, and a proof may be unfinished, but `check` supports and decides all."""
     statuses = collect_statuses(CORRECT[name], tmp_path, nodes=2 if name in SHORT_QUEUES else 3)
