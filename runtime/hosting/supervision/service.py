@@ -44,7 +44,7 @@ def refuse_coroutine(result: object) -> None:
 async def await_work(work: Callable[[int], Awaitable[object]], token: int) -> None:
     """Await the leader's work. A cancellation of something that it awaits counts as a failure.
 
-    The work gets its own task, because it may leave that marked as being cancelled.
+    The work gets its own task, so that a cancellation request that it leaves pending does not affect the caller.
     """
     try:
         await asyncio.ensure_future(work(token))

@@ -260,11 +260,12 @@ def test_missing_state_with_leftover_journal_is_rejected(stored: Path) -> None:
         Storage.open(stored / STATE, IDENTITY)
 
 
-def test_journal_that_cannot_be_examined_is_not_taken_for_a_first_start(tmp_path: Path) -> None:
+@pytest.mark.parametrize("after_loss", [None, {}])
+def test_journal_that_cannot_be_examined_is_not_taken_for_a_first_start(tmp_path: Path, after_loss) -> None:
     journal = tmp_path / f"{STATE}-journal"
     journal.symlink_to(journal)  # `stat` fails, as it does on a failing disk.
     with pytest.raises(StorageError):
-        Storage.open(tmp_path / STATE, IDENTITY, after_loss={})
+        Storage.open(tmp_path / STATE, IDENTITY, after_loss=after_loss)
     assert list(tmp_path.iterdir()) == [journal]
 
 
