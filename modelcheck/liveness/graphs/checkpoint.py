@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import os
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from ctypes import c_void_p
@@ -74,5 +75,6 @@ def seconds_left(limits: Limits, spent: float) -> float:
     When resuming, the whole limit is returned: reading the checkpoint does not count, and the graphs measure the time
     from its end themselves.
     """
-    is_resumed = (tape := get_tape(limits)) is not None and tape.is_resumed
-    return limits.seconds if is_resumed or not limits.seconds else max(limits.seconds - spent, 0.01)
+    if not limits.seconds or ((tape := get_tape(limits)) is not None and tape.is_resumed):
+        return limits.seconds
+    return max(limits.seconds - spent, sys.float_info.min)  # A limit that has run out must not turn into no limit.

@@ -12,7 +12,7 @@ import pytest
 from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness.check import CheckpointSettings, check_liveness
-from oneleader.modelcheck.liveness.graphs.checkpoint import checkpoint_graphs
+from oneleader.modelcheck.liveness.graphs.checkpoint import checkpoint_graphs, seconds_left
 from oneleader.modelcheck.liveness.graphs.packed_graph import Graph, compute_liveness_reductions
 from oneleader.modelcheck.native.compilation import tiers
 from oneleader.modelcheck.search.answers import add_liveness_answers
@@ -73,6 +73,11 @@ def test_failure_to_save_latest_progress_is_reported(
     assert early.stopped is Status.TIME and replace(found, seconds=0) == replace(whole, seconds=0)
     (remark,) = said
     assert remark.startswith("a_leader_emerges: the latest progress could not be saved to") and remark.endswith(why)
+
+
+@pytest.mark.parametrize(("limit", "spent"), [(1e-9, 0.0), (1e-9, 1.0), (5.0, 5.0), (5.0, 60.0)])
+def test_later_search_gets_no_more_time_than_is_left(limit: float, spent: float) -> None:
+    assert 0 < seconds_left(Limits(seconds=limit), spent) <= 1e-9
 
 
 def test_checkpointed_reductions_ignore_time_limit(tmp_path: Path) -> None:
