@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from functools import cache
+from heapq import heappop, heappush
 from itertools import product
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
@@ -23,15 +24,18 @@ from oneleader.spec.protocol import Arithmetic, Assign, Protocol
 from oneleader.spec.traversal import contains_node, find_nodes
 from oneleader.spec.types import IntType
 
-MAX_ROUNDS = 12
+MAX_ROUNDS = 16
 MAX_STATES = 5_000
 """The number of states after which the search for one schedule gives up."""
-MAX_SCHEDULES = 12
+MAX_SCHEDULES = 24
 MAX_REPEATS = 3
 """The limit on repeating a round. It keeps the search from chasing a gap between terms that can be arbitrarily
 large."""
 MAX_COUNTDOWN = 16
 """The most by which the spec's counters can raise these limits."""
+
+type Position = tuple[Processes, Mail, int]
+"""The state of a search for a schedule, with the number of its coordinator."""
 
 
 def synthesize(
@@ -138,13 +142,26 @@ def find_schedule(
     is_goal: Callable[[Processes], bool],
     inputs: Sequence[str] = (),
 ) -> Schedule | None:
-    """Return a shortest schedule that reaches a goal in the reference semantics, or None if the limits allow none."""
+    """Return a schedule that reaches a goal in the reference semantics, or None if the limits allow none.
+
+    A shortest schedule makes the cheapest query, so it is preferred. One with the fewest events besides deliveries is
+    found among far fewer states, which puts two elections in a row within reach.
+    """
     rounds = ConcreteRounds(model, side, inputs)
-    countdown = _measure_countdown(model.protocol)
-    queue: list[tuple[tuple[Processes, Mail, int], Schedule]]
-    queue = [((state.processes[0], frozenset(), coordinator), ()) for coordinator in coordinators]
-    seen = {node for node, _ in queue}
-    for (processes, mail, coordinator), schedule in queue:
+    starts: list[Position] = [(state.processes[0], frozenset(), coordinator) for coordinator in coordinators]
+    shortest = _search(rounds, starts, is_goal, event_cost=1)
+    return _search(rounds, starts, is_goal, event_cost=MAX_ROUNDS) if shortest is None else shortest
+
+
+def _search(
+    rounds: ConcreteRounds, starts: Sequence[Position], is_goal: Callable[[Processes], bool], *, event_cost: int
+) -> Schedule | None:
+    """Try the cheapest schedules first. A delivery costs 1, and any other round costs `event_cost`."""
+    countdown = _measure_countdown(rounds.model.protocol)
+    queue: list[tuple[int, int, Position, Schedule]] = [(0, order, start, ()) for order, start in enumerate(starts)]
+    seen = set(starts)
+    while queue:
+        cost, _, (processes, mail, coordinator), schedule = heappop(queue)
         if is_goal(processes):
             return schedule
         if len(schedule) >= MAX_ROUNDS + countdown or len(seen) >= MAX_STATES:
@@ -153,6 +170,7 @@ def find_schedule(
             if schedule.count(round_) < MAX_REPEATS + countdown:
                 successor = (*rounds.run(processes, mail, round_, coordinator), coordinator)
                 if successor not in seen:
+                    total = cost + (1 if round_.kind == "deliver" else event_cost)
+                    heappush(queue, (total, len(seen), successor, (*schedule, round_)))
                     seen.add(successor)
-                    queue.append((successor, (*schedule, round_)))
     return None

@@ -5,7 +5,7 @@ round fires a timer, takes an action or delivers a message, either at the coordi
 messages that were sent during the schedule are delivered. A round may call an input only if the goal names it.
 
 The schedules come from counterexample-guided inductive synthesis (CEGIS). The solver looks for a state that satisfies
-the invariant and from which no known schedule reaches the goal. A breadth-first search in the reference semantics finds
+the invariant and from which no known schedule reaches the goal. A search in the reference semantics finds
 a schedule for that state. This repeats until the solver proves that no such state exists.
 
 The method is sound because the invariant holds in every reachable state, and because every schedule is a real run: a

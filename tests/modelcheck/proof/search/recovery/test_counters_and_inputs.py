@@ -88,3 +88,20 @@ def test_check_proves_a_large_size_with_the_input_that_it_needs(monkeypatch: pyt
     monkeypatch.setenv("ONELEADER_REUSE", "0")
     (future,) = api.check(api.parse(HOLDING), jobs=1).to_json()["explorations"][0]["future"]
     assert (future["engine"], future["holds"], future["needs_inputs"]) == ("proof", True, True)
+
+
+def test_long_exchange_is_found_among_many_useless_events() -> None:
+    """There are too many short schedules to try them all before one of 15 rounds."""
+    hops, flags = range(14), range(6)
+    lines = [
+        "protocol relay\nprocess node:\n    done: bool = false",
+        *(f"    flag{n}: bool = false" for n in flags),
+        *(f"message hop{n}()" for n in hops),
+        "network: loss, duplication, reordering",
+        *(f"action flip{n}: flag{n} := not flag{n}" for n in flags),
+        "action begin: send hop0() to self",
+        *(f"on hop{n - 1}() from sender: send hop{n}() to self" for n in hops[1:]),
+        f"on hop{hops[-1]}() from sender: done := true",
+        "recovers finishes with a quorum: exists n in node: n.done\ncheck small: 3 nodes\n",
+    ]
+    assert is_proved("\n".join(lines))
