@@ -45,6 +45,7 @@ class Vetting:
         problem: The violation, the command that shows it and any way to exclude it, or an empty string.
         warnings: What has not been decided, and the conditions on inputs that runs with realistic timing have found.
         is_safe: Whether the safety properties hold in the spec's first check.
+        is_cut_short: Whether the checks have ended without an answer.
     """
 
     table: Table
@@ -52,6 +53,7 @@ class Vetting:
     counterexample: Counterexample | None = None
     warnings: tuple[str, ...] = ()
     is_safe: bool = False
+    is_cut_short: bool = False
 
 
 def vet(
@@ -112,7 +114,8 @@ def vet(
         return _refuse(table, Counterexample(trace), table.cells[0].reason, shown_by, spec, plan, deployed)
     is_safe = all(search.is_safe for search in result.verdicts[0].explorations) and not result.verdicts[0].skipped
     warnings = tuple(_list_warnings(result, spec, command, is_quick=is_quick))
-    return Vetting(result.table.make_optional(), warnings=warnings, is_safe=is_safe)
+    is_cut_short = result.table.answer is Answer.UNKNOWN
+    return Vetting(result.table.make_optional(), warnings=warnings, is_safe=is_safe, is_cut_short=is_cut_short)
 
 
 def _add_real_faults(protocol: Protocol, checks: Sequence[Check]) -> Options:

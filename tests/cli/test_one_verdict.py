@@ -66,3 +66,12 @@ def test_a_comparison_with_its_own_bounds_does_not_need_the_first_check(monkeypa
     result = api.compare(protocol, bounds="term <= 1", trials=20, samples=2, prove=False, memory_bytes=2**28)
     assert result.exit_status == 0
     assert "cannot be checked" in result.to_text()
+
+
+@pytest.mark.usefixtures("few_steps")
+def test_a_comparison_says_that_the_first_check_is_unfinished(monkeypatch):
+    monkeypatch.setattr(comparing, "DEFAULT_NODES", (3,))
+    monkeypatch.setattr(budgets, "COMPARISON_CHECK_SECONDS", 1e-9)
+    result = api.compare(api.parse(SOUND), trials=20, samples=2, prove=False)
+    assert result.exit_status == 0
+    assert "oneleader check" in result.comparison.check_problem

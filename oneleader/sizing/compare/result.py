@@ -155,7 +155,7 @@ class Comparison:
     failed_check: tuple[Cell, ...] = ()
     """The violations that only the spec's first check has found, such as one with fewer nodes than were compared."""
     check_problem: str = ""
-    """A description of them with the command that shows the run, or the reason why that check could not run."""
+    """A description of them with the command that shows the run, or the reason why that check has no answer."""
 
     @property
     def is_violated(self) -> bool:
