@@ -48,13 +48,14 @@ async def serving(node: Node, where: Address) -> AsyncIterator[Address]:
     }
 
     writers: set[asyncio.StreamWriter] = set()
+    is_closed = False
 
     async def serve_connection(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         writers.add(writer)
         close_on_fork(writer.get_extra_info("socket"))
         try:
             keep_alive = True
-            while keep_alive:
+            while keep_alive and not is_closed:  # A connection can be accepted just before the server closes.
                 async with asyncio.timeout(SECONDS):
                     head = await reader.readuntil(b"\r\n\r\n")
                     keep_alive = _is_keep_alive(head)
@@ -72,12 +73,13 @@ async def serving(node: Node, where: Address) -> AsyncIterator[Address]:
         raise OSError(f"cannot serve HTTP at {where}: {getattr(error, 'strerror', None) or error}") from error
     for listener in server.sockets:
         close_on_fork(listener)
-    async with server:
-        try:
-            yield Address(where.host, server.sockets[0].getsockname()[1])
-        finally:
-            for writer in tuple(writers):  # or the server waits for open connections while the node still leads
-                writer.transport.abort()
+    try:
+        yield Address(where.host, server.sockets[0].getsockname()[1])
+    finally:
+        is_closed = True
+        server.close()  # `async with server` would also wait for the clients, while the node still leads.
+        for writer in tuple(writers):
+            writer.transport.abort()
 
 
 def metrics_answer() -> Callable[[Node], Answer]:

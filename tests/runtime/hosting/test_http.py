@@ -145,3 +145,29 @@ def test_open_connection_does_not_block_shutdown(tmp_path: Path) -> None:
         writer.close()
 
     alone(tmp_path, look)
+
+
+def test_client_that_connects_during_the_shutdown_does_not_block_it(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A handler starts a few turns of the loop after its connection is accepted."""
+    start_server, accepted, closing = asyncio.start_server, asyncio.Event(), asyncio.Event()
+
+    async def start_with_late_handlers(handle, *address, **options) -> asyncio.Server:
+        async def handle_late(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+            accepted.set()
+            await closing.wait()
+            await handle(reader, writer)
+
+        return await start_server(handle_late, *address, **options)
+
+    async def look(node: Node) -> None:
+        monkeypatch.setattr(asyncio, "start_server", start_with_late_handlers)
+        async with serving(node, ANYWHERE) as where:
+            reader, writer = await asyncio.open_connection(*where)
+            await accepted.wait()
+            closing.set()
+        assert await reader.read() == b""
+        writer.close()
+
+    alone(tmp_path, look)
