@@ -12,12 +12,12 @@ from oneleader import AsyncElection
 from oneleader.runtime.fencing import (
     TABLE,
     Fenced,
-    expect_token,
     fenced,
     fenced_async,
     fenced_postgresql,
     fenced_postgresql_async,
 )
+from oneleader.runtime.fencing.tokens import expect_token
 from oneleader.runtime.transport.addresses import Address
 from oneleader.testing import AsyncCluster
 from tests.support.postgresql import run_postgresql
