@@ -13,7 +13,6 @@ from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
-from string import digits
 from typing import Any
 
 from oneleader import runtime
@@ -25,6 +24,8 @@ from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.package import generate_package
 from oneleader.codegen.python.vendored import vendor_runtime
 from oneleader.modelcheck.search.models import list_sizes
+from oneleader.runtime.configuration.errors import ConfigError
+from oneleader.runtime.configuration.member_names import name_addresses, number_members
 from oneleader.runtime.hosting.supervision.process_inheritance import read_environment
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.cache import list_oldest, writable_cache
@@ -104,11 +105,16 @@ def _read_settings(config: Path) -> dict[str, Any]:
 
 
 def _list_unchecked_sizes(protocol: Protocol, members: object) -> list[tuple[int, ...]]:
-    """Return the size of the configured cluster, unless a check of the spec has it."""
-    if not isinstance(members, dict):
+    """Return the size of the configured cluster, unless a check of the spec has it. The node reports any error."""
+    if not isinstance(members, dict | list):
         return []
-    kinds = Counter(name.rstrip(digits) for name in members)
-    sizes = tuple(kinds[kind.name] for kind in protocol.kinds)
+    kinds = [kind.name for kind in protocol.kinds]
+    try:
+        names = number_members(members if isinstance(members, dict) else name_addresses(members), kinds)
+    except ConfigError:
+        return []
+    counts = Counter(name.kind for name in names.values())
+    sizes = tuple(counts[kind] for kind in kinds)
     return [sizes] if all(sizes) and sizes not in list_sizes(protocol.checks) else []
 
 

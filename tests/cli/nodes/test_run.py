@@ -95,6 +95,27 @@ def test_run_without_command_starts_sidecar(
     assert len(became) == 1
 
 
+@pytest.mark.parametrize(
+    ("members", "sizes"),
+    [
+        ("{{{}}}".format(", ".join(f'node{n} = "host{n}:7000"' for n in range(1, 8))), [(7,)]),
+        ("{{{}}}".format(", ".join(f'web-{n} = "host{n}:7000"' for n in range(7))), [(7,)]),
+        (str([f"node{n}=host{n}:7000" for n in range(1, 8)]), [(7,)]),
+        (str([f"web-{n}.example:7000" for n in range(7)]), [(7,)]),
+        (str([f"web-{n}.example:7000" for n in range(3)]), []),
+        ("['no address']", []),
+    ],
+    ids=["table", "table of hosts", "list", "list of hosts", "checked size", "invalid"],
+)
+def test_run_counts_the_members_in_any_notation(members, sizes, tmp_path, monkeypatch) -> None:
+    deployed = []
+    monkeypatch.setattr(command, "get_cached_package", lambda _, __, own, **___: deployed.append(own))
+    monkeypatch.setattr(os, "execve", lambda *_: None)
+    (tmp_path / "node.toml").write_text(f"members = {members}\n")
+    command.run_node(RunOptions(tmp_path / "node.toml", ("./work",)))
+    assert deployed == [sizes]
+
+
 def test_run_reports_missing_config_before_generating(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
