@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from random import Random
 from statistics import median_low
@@ -17,7 +16,7 @@ from typing import NamedTuple, assert_never
 from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state
 from oneleader.modelcheck.liveness.results import Disturbance, DisturbanceCount
 from oneleader.modelcheck.liveness.timely.cluster import Cluster, UndecidedRunError
-from oneleader.modelcheck.liveness.timely.disturbed_runs import DisturbedRun
+from oneleader.modelcheck.liveness.timely.disturbed_runs import MAX_STEPS, DisturbedRun
 from oneleader.modelcheck.liveness.timely.observers import Leaders
 from oneleader.modelcheck.liveness.timely.runs import Start
 from oneleader.modelcheck.liveness.timely.timeline import Timeline
@@ -29,6 +28,8 @@ SETTLING, CONTROL, WATCH = 2, 24, 4
 """The periods for which a leader must last to be settled, must last undisturbed, and is watched after a disturbance."""
 MIN_DOWNTIME, MAX_DOWNTIME = 5, 15
 """The periods for which a follower is down."""
+CONTROL_STEPS = math.ceil(CONTROL / MIN_DOWNTIME) * MAX_STEPS
+"""The steps of an undisturbed run. They suffice whenever those of one wait do for the shortest downtime."""
 PATIENCE = 10
 """For how many periods a run waits for a leader. Until the period is known, the longest timer takes its place."""
 FAILOVERS = 3
@@ -38,6 +39,10 @@ SLOW_SHARE, SLOW_TIMER_SHARE = 0.05, 0.3
 MIN_RUNS = 4
 """The runs of each disturbance that are taken whatever they cost."""
 MAX_GIVEN_UP = 2
+
+
+class UnsettledError(UndecidedRunError):
+    """A run has had no leader, or none that has lasted."""
 
 
 class Plan(NamedTuple):
@@ -87,13 +92,17 @@ class Experiment:
     def calibrate(self) -> Experiment | None:
         """Measure the period. Return None unless the cluster gets a leader, and keeps it if nothing disturbs it."""
         durations = [timer.longest for timer in self.cluster.timers if timer.longest]
-        for is_eager in (True, False) if self.cluster.actions else (True,):
-            with suppress(UndecidedRunError):
+        attempts = (True, False) if self.cluster.actions else (True,)
+        for is_eager in attempts:
+            try:
                 if durations and (period := replace(self, is_eager=is_eager)._measure_period(durations)):
                     timed = replace(self, period=period, is_eager=is_eager)
                     run, leader = timed.settle(0)
-                    if not timed.loses(run, leader, CONTROL):
+                    if not timed.loses(run, leader, CONTROL, CONTROL_STEPS):
                         return timed
+            except UndecidedRunError as error:
+                if is_eager is attempts[-1] and not isinstance(error, UnsettledError):
+                    raise
         return None
 
     def settle(self, seed: int) -> tuple[DisturbedRun, int]:
@@ -101,11 +110,14 @@ class Experiment:
         run = DisturbedRun(self.cluster, self.start, Random(seed), is_quick=self.is_quick)
         run.age_timers(is_each_alone=False)
         if (leader := self._await_lasting_leader(run)) is None:
-            raise UndecidedRunError
+            raise UnsettledError
         return run, leader
 
-    def loses(self, run: DisturbedRun, leader: int, periods: float) -> bool:
-        return self._run_until(run, lambda: leader not in self.find_leaders(run.locals), periods * self.period)
+    def loses(self, run: DisturbedRun, leader: int, periods: float, max_steps: int = MAX_STEPS) -> bool:
+        def is_lost() -> bool:
+            return leader not in self.find_leaders(run.locals)
+
+        return run.run_until(is_lost, periods * self.period, lambda: self.is_eager, max_steps)
 
     def return_follower(self, run: DisturbedRun, leader: int, follower: int, *, has_quorum: bool = False) -> Outcome:
         """Crash a follower and restart it later. Unless the others are known to be a quorum, they have to show it."""
@@ -124,7 +136,7 @@ class Experiment:
             run.restart(follower)
             if not self.loses(run, leader, WATCH):
                 return True
-        is_due = self.loses(before.fork(Random(0)), leader, (run.now - began) / self.period + 1)
+        is_due = self.loses(before.fork(Random(0)), leader, (run.now - began) / self.period + 1, CONTROL_STEPS)
         return not is_due and Deposal(leader, timeline, before)
 
     def delay_old_leader(self, run: DisturbedRun, old: int) -> Outcome:
@@ -186,10 +198,7 @@ class Experiment:
             leader = self._await_leader(run, earlier)
             if leader is None or not self.loses(run, leader, SETTLING + run.random()):
                 return leader
-        raise UndecidedRunError
-
-    def _run_until(self, run: DisturbedRun, is_done: Callable[[], bool], milliseconds: float) -> bool:
-        return run.run_until(is_done, milliseconds, lambda: self.is_eager)
+        raise UnsettledError
 
 
 def can_restart(model: Model, name: Name) -> bool:
@@ -204,7 +213,10 @@ def count_needless_elections(
     if cluster.model.protocol.leader is None:
         return ()
     start = read_state(cluster, get_initial_state(cluster.model), may_lose=False)
-    experiment = Experiment(cluster, start, Leaders(cluster).list_processes).calibrate()
+    try:
+        experiment = Experiment(cluster, start, Leaders(cluster).list_processes).calibrate()
+    except UndecidedRunError:
+        return tuple(DisturbanceCount(kind, given_up=1) for kind in _iter_disturbances(cluster))
     if experiment is None:
         return ()
     counts = (_count(experiment, kind, steps, check_stop, Random(seed)) for kind in _iter_disturbances(cluster))

@@ -45,11 +45,13 @@ class DisturbedRun(DelayedRun):
         self._is_up[process] = True
         self.take(self.cluster.number_event(Step(StepKind.RESTART, self.cluster.names[process])))
 
-    def run_until(self, is_done: Callable[[], bool], milliseconds: float, may_act: Callable[[], bool]) -> bool:
+    def run_until(
+        self, is_done: Callable[[], bool], milliseconds: float, may_act: Callable[[], bool], max_steps: int = MAX_STEPS
+    ) -> bool:
         """Return whether a condition on the local states comes true within some time. Raises UndecidedRunError."""
         end, actions = self.now + milliseconds, self.cluster.actions
         changes, timeouts, requested = -1, self.timeouts, 0
-        for _ in range(MAX_STEPS):
+        for _ in range(max_steps):
             if self.changes != changes and is_done():
                 return True
             changes = self.changes

@@ -60,7 +60,11 @@ def try_restarts(
         return [cluster.numbers[name] for bit, name in enumerate(subjects) if name is not None and value >> bit & 1]
 
     # The delays that a user has measured may exceed the `within` time, beyond which the property claims nothing.
-    if (experiment := Experiment(cluster, start, find_holders, is_quick=True).calibrate()) is None:
+    try:
+        experiment = Experiment(cluster, start, find_holders, is_quick=True).calibrate()
+    except UndecidedRunError:
+        return None, 1
+    if experiment is None:
         return None, 0
     given_up = 0
     for first in range(0, RUNS, BATCH):

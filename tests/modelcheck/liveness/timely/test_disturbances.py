@@ -95,6 +95,23 @@ def test_restart_refutes_a_stays_without_cut(nodes):
         assert (result.fails_strictly, result.needs_restart) == (is_refuted, is_refuted)
 
 
+def slow_down(heartbeat):
+    """Return the bug with timeouts that are ten times as long, and with another heartbeat."""
+    text = RETURNING.replace("300 ms .. 500 ms", "3 s .. 5 s").replace("backoff: 5 s", "backoff: 50 s")
+    return require(text.replace("heartbeat: 60 ms", f"heartbeat: {heartbeat}"))
+
+
+def test_restart_refutes_a_stays_with_many_heartbeats_per_timeout():
+    trace, _ = find_harmful_restart(prepare(slow_down("20 ms")), STEPS, lambda: None)
+    assert trace is not None
+
+
+def test_cluster_that_takes_too_many_steps_to_settle_is_given_up():
+    text = slow_down("1 ms")
+    assert find_harmful_restart(prepare(text), STEPS, lambda: None) == (None, 1)
+    assert [(item.runs, item.given_up) for item in count(text).values()] == [(0, 1)] * len(Disturbance)
+
+
 def test_stays_covers_only_the_faults_that_it_allows():
     assert covers_restarts(prepare(require(RETURNING)))
     assert not covers_restarts(prepare(require(RETURNING, "cut, crash")))
