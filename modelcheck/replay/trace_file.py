@@ -386,7 +386,7 @@ def _parse_timing(file: File, protocol: Protocol) -> ir.Timing | None:
 
 
 def _parse_faults(file: File, protocol: Protocol) -> tuple[ir.Fault, ...]:
-    """Parse the trace's faults, accepting only lists that a spec could declare."""
+    """Parse the trace's faults, accepting only lists that a spec could declare, or that a `stays` makes of one."""
     kinds = [kind.name for kind in protocol.kinds]
     known = {kind.value: kind for kind in ir.FaultKind}
     for part in file.faults:
@@ -395,14 +395,17 @@ def _parse_faults(file: File, protocol: Protocol) -> tuple[ir.Fault, ...]:
         if part.fault not in known:
             raise TraceError(f"unknown fault `{part.fault}`")
     faults = tuple(ir.Fault(known[part.fault], part.up_to, of=part.of) for part in file.faults)
+    declared = faults
+    if file.at_rest is not None and len(crashes := [item for item in faults if item.kind is ir.FaultKind.CRASH]) > 1:
+        declared = tuple(replace(item, kind=ir.FaultKind.RESTART) if item is crashes[0] else item for item in faults)
     declarations = [
         fault.kind.value
         + ("" if fault.of is None else f" of {fault.of}")
         + ("" if fault.up_to is None else f" up to {fault.up_to}")
-        for fault in faults
+        for fault in declared
     ]
     try:
-        if faults and parse_faults(", ".join(declarations), protocol, "faults") != faults:
+        if faults and parse_faults(", ".join(declarations), protocol, "faults") != declared:
             raise TraceError(f"`faults`: {', '.join(declarations)} is not a valid list of faults")
     except SpecError as error:
         raise TraceError(f"`faults`: {error}") from None

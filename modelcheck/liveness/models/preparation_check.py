@@ -7,7 +7,6 @@ here are stated from the checked model and the property alone.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from itertools import combinations
 
 from oneleader.modelcheck.semantics.model import Model, Name
@@ -68,8 +67,12 @@ def _iter_requirements(model: Model, prepared: Model, claim: Property | None) ->
     yield "the network", prepared.network.loss if is_stays else prepared.network == model.network
     yield f"links with {model.channel} messages", (prepared.lower_channel or prepared.channel) >= model.channel
     for fault in model.faults:
-        is_crash = fault.kind is FaultKind.RESTART and replace(fault, kind=FaultKind.CRASH) in prepared.faults
-        is_implied = is_stays and (fault.kind in NOT_IN_STAYS or is_crash)  # A recovery may follow a crash at once.
+        is_crash = fault.kind in (FaultKind.RESTART, FaultKind.CRASH) and any(  # A recovery may follow at once.
+            other.up_to is None or (fault.up_to is not None and other.up_to >= fault.up_to)
+            for other in prepared.faults
+            if (other.kind, other.of) == (FaultKind.CRASH, fault.of)
+        )
+        is_implied = is_stays and (fault.kind in NOT_IN_STAYS or is_crash)
         yield f"the fault {fault.kind.value}", fault in prepared.faults or is_implied
     limits = {place: model.caps.variables[place] for place in model.caps.declared_variables}
     for place, limit in limits.items():

@@ -87,7 +87,7 @@ def build_stays_model(model: Model, claim: Property, spared: tuple[Name, ...], *
     assert claim.within is not None
     # A free timer could fire in any state, and so hide the steady states in which it is always reset in time.
     timing = replace(written.timing or Timing(claim.within), tick=claim.within, delay=claim.within, free=())
-    faults = tuple(_iter_faults(model, claim))
+    faults = _list_faults(model, claim)
     protocol = replace(
         written,
         timing=timing,
@@ -107,12 +107,20 @@ def build_stays_model(model: Model, claim: Property, spared: tuple[Name, ...], *
     )
 
 
-def _iter_faults(model: Model, claim: Property) -> Iterator[Fault]:
-    """Yield the faults of a `stays`. Unless lost messages stand for the downtime of a restart, it becomes a crash."""
-    has_downtime = FaultKind.CUT in claim.without and FaultKind.CRASH not in claim.without
-    for fault in (fault for fault in model.faults if fault.kind in STAYS_FAULTS):
-        is_slow = has_downtime and fault.kind is FaultKind.RESTART and model.fault(FaultKind.CRASH) is None
-        yield replace(fault, kind=FaultKind.CRASH) if is_slow else fault
+def _list_faults(model: Model, claim: Property) -> tuple[Fault, ...]:
+    """Return the faults of a `stays`. Unless lost messages stand for the downtime of a restart, it becomes a crash.
+
+    There are two crashes then if the model has one for other types of process.
+    """
+    faults = tuple(fault for fault in model.faults if fault.kind in STAYS_FAULTS)
+    restart, crash = model.fault(FaultKind.RESTART), model.fault(FaultKind.CRASH)
+    if restart is None or FaultKind.CUT not in claim.without or FaultKind.CRASH in claim.without:
+        return faults
+    slow = replace(restart, kind=FaultKind.CRASH)
+    if crash is not None and crash.of == slow.of:
+        slow = replace(slow, up_to=None if slow.up_to is None or crash.up_to is None else slow.up_to + crash.up_to)
+        faults = tuple(fault for fault in faults if fault != crash)
+    return tuple(slow if fault == restart else fault for fault in faults)
 
 
 def leave_room(prepared: Model, raised_by: int, extra_capacity: int = 0) -> Model:

@@ -366,6 +366,21 @@ def test_without_cut_loses_only_the_messages_to_a_crashed_process(text: str, hol
     assert check_stays(of, claim_of(of, "a_heard_leader"), Limits(), native=native).holds is holds
 
 
+@engines
+@pytest.mark.parametrize(
+    "faults", ["restart, crash up to 0", "restart of node, crash of disk", "crash of disk up to 1, restart up to 1"]
+)
+def test_crash_of_other_processes_does_not_shorten_a_restart(faults: str, native: bool) -> None:
+    text = without_cut(GIVES_UP).replace("faults: restart", f"faults: {faults}").replace("3 nodes", "2 nodes, 1 disk")
+    text = text.replace("on start:", "on start at node:").replace("a quorum within", "a quorum of node within")
+    text += "process disk:\n    full: bool = false\n"
+    of, (protocol, _) = model(text, "2 nodes, 1 disk"), check(Source("p.elect", text))
+    result = check_stays(of, claim_of(of, "a_heard_leader"), Limits(), native=native)
+    assert result.holds is False
+    if native:
+        assert replay(read_trace(write_trace(result.trace), protocol)).violation == result.trace.violation
+
+
 @needs_compiler
 def test_counterexample_with_a_long_restart_is_replayed() -> None:
     text = without_cut(GIVES_UP)
