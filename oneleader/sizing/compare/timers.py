@@ -147,10 +147,11 @@ def _find_failing_goal(
         build_model(protocol, request.row, column.size.sizes, Options()), given=column.size.model.given, pace=pace
     )
     for claim in (claim for claim in model.protocol.properties if claim.kind is PropertyKind.RECOVERS):
+        own = replace(model, faults=tuple(fault for fault in model.faults if fault.kind not in claim.without))
         if claim.within is not None:
-            fails = find_missed_deadline(model, claim, DEADLINE_STEPS, run.check)[0].is_violated
+            fails = find_missed_deadline(own, claim, DEADLINE_STEPS, run.check)[0].is_violated
         else:
-            fails = any(result.fails_strictly for result in find_stalls(model, [claim], DEADLINE_STEPS, run.check))
+            fails = any(result.fails_strictly for result in find_stalls(own, [claim], DEADLINE_STEPS, run.check))
         if fails:
             return claim.name
     return ""
