@@ -20,6 +20,7 @@ from oneleader.modelcheck.semantics.model import Model
 
 TIME_SHARE = 0.15
 """The most of the user's remaining time that each pass may take while a search is still open."""
+UNFINISHED = "the test with realistic timing has spent its budget"
 
 
 def run_small_clusters(agenda: Agenda, options: Options) -> Sequence[FinishedSearch]:
@@ -41,6 +42,7 @@ def _run_pass(
     except OutOfTimeError:
         if options.run.cpu_seconds_left <= 0:  # It would have ended here without a time limit too.
             walks.timely_passes.add(is_small)
+            walks.failures.append(UNFINISHED)
         raise
     walks.timely_passes.add(is_small)
     if is_small:  # A repeated pass comes after that of the large clusters.
