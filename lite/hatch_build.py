@@ -22,7 +22,7 @@ PACKAGE = "oneleader_lite"
 SOURCES = {"runtime": "runtime", "generated": "generated", "locks": "oneleader/locks"}
 """The directory of each subpackage in the repository."""
 OMITTED = ("generated/raft/", "locks/command.py")
-DOCUMENTED = ("node/api", "node/application", "node/term", "hosting/election", "hosting/threads", "testing")
+DOCUMENTED = ("fencing", "node/api", "node/application", "node/term", "hosting/election", "hosting/threads", "testing")
 """The parts of the runtime's packages that define public classes, and so keep their docstrings."""
 INIT = Template('''"""Oneleader's locks, jobs and default election. Each name is imported on first use."""
 
