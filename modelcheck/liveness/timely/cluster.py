@@ -74,6 +74,7 @@ class Cluster:
         steps: The step of each event, without the choices of its handler.
         actors: The process that takes each event.
         links: The sender and the receiver of each event that is a delivery, and otherwise its process twice.
+        failed_step: The latest step with a runtime error, if any.
         requests: For each of the `actions` and `inputs`, its events, grouped by their type of process and arguments.
     """
 
@@ -87,11 +88,12 @@ class Cluster:
         self.steps: list[Step] = []
         self.actors: list[int] = []
         self.links: list[tuple[int, int]] = []
+        self.failed_step: Step | None = None
         self._state_numbers: dict[tuple[Name, ProcessState], int] = {}
         self._event_numbers: dict[Step, int] = {}
         self._deliveries: dict[Packet, int] = {}
         self._candidates: dict[int, list[handlers.Candidate]] = {}
-        self._effects: dict[tuple[int, int], tuple[Effect, ...] | None] = {}
+        self._effects: dict[tuple[int, int], tuple[Effect, ...] | Step] = {}
         self._later: dict[tuple[int, int], int] = {}
         self._crashed: dict[int, int] = {}
         self.timers = tuple(self._iter_timers())
@@ -150,7 +152,8 @@ class Cluster:
             effects = self._effects[local, event]
         except KeyError:
             effects = self._effects[local, event] = self._compute_effects(local, event)
-        if effects is None:
+        if isinstance(effects, Step):
+            self.failed_step = effects
             raise UndecidedRunError
         return effects
 
@@ -230,7 +233,8 @@ class Cluster:
         event = next(event for event in model.spontaneous[name.kind] if event.name == step.name)
         return handlers.match_handlers(model, name, event, step.arguments)
 
-    def _compute_effects(self, local: int, event: int) -> tuple[Effect, ...] | None:
+    def _compute_effects(self, local: int, event: int) -> tuple[Effect, ...] | Step:
+        """Return the effects, or else the step with the choices for which it has a runtime error."""
         model, step, before = self.model, self.steps[event], self.states[local]
         name, process = self.owners[local], before
         self.cost += EVALUATION_COST
@@ -250,7 +254,7 @@ class Cluster:
         for chosen, bound in choices:
             after, sent, taken, _, resets = handlers.run_handlers(model, name, process, bound)
             if after is None:
-                return None
+                return step._replace(arguments=(*step.arguments, *chosen))
             if not taken and step.kind is not StepKind.TIMEOUT and step.kind not in STARTS:
                 return (Effect(local, (), (), (), (), is_handled=False, is_beyond=False),)
             timers = self._own_timers[self.actors[event]]

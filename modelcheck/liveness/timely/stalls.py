@@ -96,7 +96,7 @@ def find_stalls(
             results[number] = replace(results[number], trace=trace, given_up=test.given_up + given_up)
     if results and not any(result.fails_strictly for result in results):
         results[0] = replace(results[0], disturbances=count_needless_elections(cluster, steps, check_stop, seed))
-    return results
+    return [replace(result, has_runtime_error=cluster.failed_step is not None) for result in results]
 
 
 @dataclass

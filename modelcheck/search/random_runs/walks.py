@@ -81,7 +81,7 @@ class WalkViolation:
 
             trace = move_run(self.trace, model)
         elif (checked := self.outcome.violations[0].checked) in list_checked_properties(model):
-            trace = _repeat_violation([successor.step for successor in self.trace.steps], checked, model)
+            trace = repeat_violation([successor.step for successor in self.trace.steps], checked, model)
         else:
             return None
         return None if trace is None else replace(self, trace=trace)
@@ -169,7 +169,7 @@ def find_walk_violation(
                 on_failure(f"the random walks failed with {sizes}: {error}")
                 continue
             if outcome.violations:
-                repeat = partial(_repeat_violation, steps, outcome.violations[0].checked)
+                repeat = partial(repeat_violation, steps, outcome.violations[0].checked)
                 return fit_violation(protocol, target, outcome, repeat)
             on_pass(target.model)
     return None
@@ -221,7 +221,7 @@ def _walk(target: WalkTarget, limits: Limits) -> _Walked:
     return replace(outcome, status=status, hits=(replace(hit, length=len(taken)),)), taken
 
 
-def _repeat_violation(steps: Sequence[Step], checked: CheckedProperty, model: Model) -> Trace | None:
+def repeat_violation(steps: Sequence[Step], checked: CheckedProperty, model: Model) -> Trace | None:
     trace = replay_to_hit(model, steps, checked)
     return None if trace is None else replace(trace, violation=explain_violation(trace, checked))
 

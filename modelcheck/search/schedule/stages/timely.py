@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from itertools import dropwhile, takewhile
+from itertools import dropwhile, takewhile, tee
 
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.budgets import SMALL_SIZE
@@ -101,9 +101,8 @@ def _run(targets: Iterable[WalkTarget], agenda: Agenda, options: Options) -> tup
     )
 
     request, walks = agenda.request, agenda.walks
-    for result, found in iter_timely_results(
-        request.protocol, targets, options.with_run(_limit(agenda, options)), walks.timely
-    ):
+    run, (targets, again) = _limit(agenda, options), tee(targets)
+    for result, found in iter_timely_results(request.protocol, targets, options.with_run(run), walks.timely):
         if found is None or result.is_stall:
             walks.timely.append(result)
         if found is not None and result.is_stall:
@@ -116,7 +115,21 @@ def _run(targets: Iterable[WalkTarget], agenda: Agenda, options: Options) -> tup
         if request.is_strict and walks.ends_at_stall:
             break
     request.on_timely(walks.timely)
+    if failed := [result.model for result in walks.timely if result.has_runtime_error]:
+        _seek_runtime_error((target for target in again if target.model in failed), agenda, run)
     return ()
+
+
+def _seek_runtime_error(targets: Iterable[WalkTarget], agenda: Agenda, run: RunContext) -> None:
+    """Look for the run of an error that the timely runs have met. They last longer than any walk within bounds."""
+    from oneleader.modelcheck.search.random_runs.late_errors import find_late_error
+
+    walks = agenda.walks
+    for target in targets:
+        if walks.within is not None or walks.beyond is not None or walks.ends_at_stall:
+            return
+        if (found := find_late_error(agenda.request.protocol, target, run.check)) is not None:
+            agenda.note_violation(found)
 
 
 def accept_stall(agenda: Agenda, _: Options) -> tuple[()]:

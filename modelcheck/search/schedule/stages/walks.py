@@ -16,6 +16,7 @@ from oneleader.modelcheck.search.safety.exploration import search_safety
 from oneleader.modelcheck.search.schedule.evidence import FinishedSearch
 from oneleader.modelcheck.search.schedule.tasks import Agenda
 from oneleader.modelcheck.search.verdict import Exploration
+from oneleader.modelcheck.semantics.properties import FAILURE
 
 LARGE_CLUSTER_DEPTH = 12
 """A brief search of a large cluster rarely gets deeper, so it would only delay a longer run."""
@@ -49,8 +50,9 @@ def take_walks(agenda: Agenda, options: Options) -> tuple[()]:
 def describe_findings(agenda: Agenda, *, is_timely: bool = False) -> str:
     """Return what the walks, or else the timely runs, have found so far, for the log."""
     walks = agenda.walks
+    met = {FAILURE for result in walks.timely if result.has_runtime_error and is_timely}
     for found, result in ((walks.within, "violated"), (walks.beyond, "violated beyond the bounds")):
-        if found is not None and is_timely != bool(found.outcome.violations):
+        if found is not None and is_timely == (not found.outcome.violations or found.property_name in met):
             return result
     return "stall" if is_timely and walks.stalls else "nothing found"
 
