@@ -84,7 +84,7 @@ def find_missed_deadline(
             if found:
                 break
     survey.break_links()
-    times = replace(survey.conclude(), start_states=count)
+    times = replace(survey.conclude(), start_states=count, has_runtime_error=cluster.failed_step is not None)
     is_open = not count or survey.has_unconfirmed_miss or survey.undecided_count > survey.measured_count
     passed = replace(blank, reason=Reason.TEST_UNDECIDED if is_open else Reason.TESTED_IN_TIME)
     result = found[0] if found else replace(passed, latest=0 if times.times is None else times.times.longest)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from itertools import dropwhile, takewhile, tee
+from itertools import dropwhile, takewhile
 
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.budgets import SMALL_SIZE
@@ -12,7 +12,12 @@ from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.liveness.check import has_deadline
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.search.options import Options
-from oneleader.modelcheck.search.random_runs.walk_plan import WalkTarget, plan_timely_runs, spread_assignments
+from oneleader.modelcheck.search.random_runs.walk_plan import (
+    WalkTarget,
+    plan_timely_runs,
+    plan_walks,
+    spread_assignments,
+)
 from oneleader.modelcheck.search.safety.exploration import report_bad_initial_state
 from oneleader.modelcheck.search.schedule.evidence import FinishedSearch
 from oneleader.modelcheck.search.schedule.tasks import Agenda
@@ -39,6 +44,8 @@ def _run_pass(
     walks.timely[:] = (item for item in walks.timely if item.trace is not None or _is_small(item) != is_small)
     try:
         violated = _test_deadlines(agenda, options, is_small=is_small) or _run(targets, agenda, options)
+        if not violated:
+            _seek_runtime_error(agenda, options, is_small=is_small)
     except OutOfTimeError:
         if options.run.cpu_seconds_left <= 0:  # It would have ended here without a time limit too.
             walks.timely_passes.add(is_small)
@@ -101,7 +108,7 @@ def _run(targets: Iterable[WalkTarget], agenda: Agenda, options: Options) -> tup
     )
 
     request, walks = agenda.request, agenda.walks
-    run, (targets, again) = _limit(agenda, options), tee(targets)
+    run = _limit(agenda, options)
     for result, found in iter_timely_results(request.protocol, targets, options.with_run(run), walks.timely):
         if found is None or result.is_stall:
             walks.timely.append(result)
@@ -115,20 +122,27 @@ def _run(targets: Iterable[WalkTarget], agenda: Agenda, options: Options) -> tup
         if request.is_strict and walks.ends_at_stall:
             break
     request.on_timely(walks.timely)
-    if failed := [result.model for result in walks.timely if result.has_runtime_error]:
-        _seek_runtime_error((target for target in again if target.model in failed), agenda, run)
     return ()
 
 
-def _seek_runtime_error(targets: Iterable[WalkTarget], agenda: Agenda, run: RunContext) -> None:
+def _seek_runtime_error(agenda: Agenda, options: Options, *, is_small: bool) -> None:
     """Look for the run of an error that the timely runs have met. They last longer than any walk within bounds."""
+    request, walks = agenda.request, agenda.walks
+    failed = [result for result in walks.timely if result.has_runtime_error and _is_small(result) == is_small]
+    if not failed:
+        return
     from oneleader.modelcheck.search.random_runs.late_errors import find_late_error
 
-    walks = agenda.walks
+    run, models = _limit(agenda, options), [result.model for result in failed]
+    targets = [target for target in _plan(agenda, options) if target.model in models]
+    if any(has_deadline(result.claim) for result in failed):  # The model of that test has no raised bounds.
+        assert request.timely is not None
+        walked = plan_walks(request.protocol, request.timely.checks or request.checks, request.timely, options)
+        targets += (target for target in walked if _is_small(target) == is_small)
     for target in targets:
         if walks.within is not None or walks.beyond is not None or walks.ends_at_stall:
             return
-        if (found := find_late_error(agenda.request.protocol, target, run.check)) is not None:
+        if (found := find_late_error(request.protocol, target, run.check)) is not None:
             agenda.note_violation(found)
 
 

@@ -35,5 +35,11 @@ def test_error_far_beyond_the_bounds_is_a_violation(timing):
     assert trace.violation.property == "failure"
 
 
+def test_error_in_the_test_of_a_deadline_is_a_violation():
+    text = COUNTS_BEATS.replace("stays keeps_leading: leads", "recovers soon within 5 s: leads")
+    result = api.check(api.parse(text.replace("leads := true", "leads := beats > 30")), jobs=1)
+    assert (result.exit_status, result.walked.within) == (1, "1 node, beats <= 19")
+
+
 def test_requested_bounds_are_not_raised():
     assert api.check(api.parse(COUNTS_BEATS), within="1 node, beats <= 2", jobs=1).answer != "violated"
