@@ -75,3 +75,10 @@ def test_a_comparison_says_that_the_first_check_is_unfinished(monkeypatch):
     result = api.compare(api.parse(SOUND), trials=20, samples=2, prove=False)
     assert result.exit_status == 0
     assert "oneleader check" in result.comparison.check_problem
+
+
+@pytest.mark.usefixtures("few_steps")
+def test_a_comparison_names_the_faults_that_a_property_excludes():
+    protocol = api.parse(SOUND + "safety modest without restart: term <= 1 or role != leader or voted_for == self\n")
+    result = api.compare(protocol, nodes=[3], trials=2, samples=2, prove=False)
+    assert result.table.get_cell("modest", (3,)).conditions == ("without restart",)

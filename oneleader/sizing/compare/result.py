@@ -8,7 +8,7 @@ from dataclasses import replace
 from oneleader.modelcheck.fault_tolerance.excuses import Excuse
 from oneleader.modelcheck.liveness.models.needs import Need, merge_needs
 from oneleader.modelcheck.liveness.results import TimelyResult
-from oneleader.modelcheck.search.table import Cell
+from oneleader.modelcheck.search.table import Cell, Mark
 from oneleader.modelcheck.search.verdict import Answer, collect_needs
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
@@ -124,6 +124,7 @@ class TimerAdvice:
         recommended: The measurement of acceptable timers, which may be the spec's, or None if none were found.
         lacks_margin: Whether the spec's timers fail only if the scheduler lengthens the pauses.
         failing_goal: A `recovers` property that has ruled out some otherwise acceptable timers.
+        own_failing_goal: One that fails with the current timers, although they keep a leader.
     """
 
     cluster: str
@@ -134,6 +135,7 @@ class TimerAdvice:
     problem: str = ""
     lacks_margin: bool = False
     failing_goal: str = ""
+    own_failing_goal: str = ""
 
 
 @immutable
@@ -153,9 +155,9 @@ class Comparison:
     is_stopped: bool = False
     """Whether a safety violation has ended the comparison, which then has no placements and no trials."""
     failed_check: tuple[Cell, ...] = ()
-    """The violations that only the spec's first check has found, such as one with fewer nodes than were compared."""
+    """The violations that only the spec's first check or the test of the timers has found."""
     check_problem: str = ""
-    """A description of them with the command that shows the run, or the reason why that check has no answer."""
+    """The first check's violation with the command that shows the run, or the reason why that check has no answer."""
 
     @property
     def is_violated(self) -> bool:
@@ -176,6 +178,15 @@ class Comparison:
             return replace(size, explored=explored)
 
         return replace(self, of_sizes=tuple(map(mark, self.of_sizes)), failed_check=tuple(cells), check_problem=problem)
+
+    def add_timer_advice(self, advice: TimerAdvice | None) -> Comparison:
+        """Return the comparison with the advice, and with any violation that the current timers cause."""
+        advised = replace(self, timers=advice)
+        if advice is None or advice.ground is None or not advice.own_failing_goal:
+            return advised
+        goal, sizes = advice.own_failing_goal, tuple(advice.ground.sizes.values())
+        cell = Cell(goal, sizes, Mark.VIOLATED, reason=f"{goal} fails with these timers and round trips")
+        return replace(advised, failed_check=(*self.failed_check, cell))
 
     def get_size(self, placement: Placement) -> SizeResult:
         """Return the results for the placement's nodes that do not depend on the failures of zones."""

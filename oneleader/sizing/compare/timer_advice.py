@@ -33,6 +33,8 @@ def describe_timer_advice(advice: TimerAdvice) -> str:
         situation = f"{advice.cluster} with pauses of {pauses.lasting} every {format_seconds(pauses.apart)}"
     if recommended is not None and recommended.setting.own:
         return f"{subject} suit {situation} ({_describe_interruptions(recommended)})."
+    if goal := advice.own_failing_goal:
+        return f"{subject} do not suit {situation}, because `{goal}` fails. Adapt its deadline or the timers."
     reason = _describe_interruptions(current)
     if advice.lacks_margin:
         reason = f"they leave less than {format_seconds(SCHEDULING_MARGIN)} for a busy machine"

@@ -111,7 +111,8 @@ def _measure(
     run.report(f"{advice.cluster}: trying the timers")
     current, strained = measure_again(work, ground, own), replace(ground, world=_add_margin(ground.world))
     if _is_acceptable(current) and (strained == ground or _is_acceptable(measure_again(work, strained, own))):
-        return replace(advice, current=current, recommended=current)
+        failure = find_failure(own)
+        return replace(advice, current=current, recommended=None if failure else current, own_failing_goal=failure)
     advice = replace(advice, current=current, lacks_margin=_is_acceptable(current))
     one_elector = count_electors(protocol, ground.roles, ground.sizes) == 1
     settings = list_settings(strained.world, own, None, None, None, one_elector=one_elector)

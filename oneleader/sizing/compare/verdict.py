@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.liveness.models.needs import describe_needs
@@ -34,10 +35,15 @@ def _list_properties(protocol: Protocol, size: SizeResult, bounds: str) -> Itera
     if check.answer is Answer.VIOLATED:
         yield Cell(check.violated or FAILURE, size.sizes, Mark.VIOLATED, reason=check.reason)
     kinds = {claim.name: claim.kind for claim in protocol.properties}
+    excluded = {
+        claim.name: f"without {' or '.join(sorted(kind.value for kind in claim.without))}"
+        for claim in protocol.properties
+        if claim.without
+    }
     for name in (name for name in property_names(protocol) if kinds.get(name) is not PropertyKind.REACHABLE):
-        conditions = tuple(filter(None, [describe_needs(size.needs.get(name, ()))]))
+        conditions = tuple(filter(None, [excluded.get(name), describe_needs(size.needs.get(name, ()))]))
         if kinds.get(name) not in LIVENESS_KINDS:
-            yield _judge_safety(name, size, bounds)
+            yield replace(_judge_safety(name, size, bounds), conditions=conditions)
         elif name in size.proof.recovers:
             yield Cell(name, size.sizes, Mark.PROVED, conditions)
         elif check.answer is Answer.HOLDS:
