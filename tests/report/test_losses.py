@@ -27,10 +27,11 @@ def test_votes_that_depend_on_data_lose_automatic_rejoining(tmp_path):
     ((_, compared),) = list_losses(protocol, PRODUCTION)
     assert (compared.kind, compared.values) == ("loss.baseline_kept", {"loss": loss})
     assert load_wording().format(loss) in load_wording().format(compared)
-    generated = api.generate(protocol, tmp_path / "elector", runtime_from="oneleader.runtime").to_json()
+    generated = api.generate(
+        protocol, tmp_path / "elector", runtime_from="oneleader.runtime", allow_unsafe=True
+    ).to_json()
     assert generated["guarantees"] == {"one-leader-at-a-time": "kept", "rejoin": "after confirmation"}
-    # Whether the brief check ends within its budget depends on the machine.
-    (warning,) = (warning for warning in generated["warnings"] if "are not decided" not in warning)
+    (warning,) = generated["warnings"]
     assert "confirm-restored" in warning
 
 

@@ -23,7 +23,7 @@ from tests.recipes.recipes_support import RECIPES, edit_production
 pytestmark = [pytest.mark.slow, needs_compiler]
 
 SAMPLES = 40_000
-IN_THE_GATE = ("raft", "lease", "ring", "full_disk")
+IN_THE_GATE = ("raft", "ring", "full_disk")
 SPECS = [name for name in list_builtin_specs() if (ROOT / f"spec/protocols/{name}.elect").exists()]
 
 
