@@ -14,7 +14,7 @@ from oneleader.modelcheck.base.outcome import raise_if_interrupted
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.proof.established import list_safety_proofs, load_records
 from oneleader.modelcheck.proof.explain.counterexamples import derive_check
-from oneleader.modelcheck.proof.explain.saved_violations import load_violation
+from oneleader.modelcheck.proof.explain.saved_violations import load_violation, save_violation
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.check_table import tabulate_run
 from oneleader.modelcheck.render.conditions import warn_of_timely_findings
@@ -150,7 +150,7 @@ def _format_check(spec: str, plan: CheckPlan) -> str:
 def _iter_other_runs(
     plan: CheckPlan, deployed: Sequence[tuple[int, ...]], spec: str, run: RunContext
 ) -> Iterator[tuple[Trace, str]]:
-    """Yield a violation that `prove` has stored, or that walks find with a deployed size, each with its command."""
+    """Yield a violation that a command has stored, or that walks find with a deployed size, each with its command."""
     if (trace := load_violation(plan.protocol, [None], run.without_deadline())) is not None:
         yield trace, f"oneleader prove {quote_path(spec)}"
     for sizes in deployed:
@@ -159,6 +159,7 @@ def _iter_other_runs(
         except OutOfTimeError:
             return
         if found is not None:
+            save_violation(plan.protocol, found.trace, run)
             yield found.trace, f"{_format_check(spec, plan)} --within {shlex.quote(found.within)}"
 
 

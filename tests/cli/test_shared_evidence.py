@@ -65,7 +65,7 @@ check quick: 3 nodes, term <= 1
 LATE_BUG = CORRECT.replace("if t > term:", "if t > term or t == term and t > 1:")
 """Two nodes can lead in the second term, which the check does not reach."""
 ONE_ELECTION = CORRECT.replace("on timeout election:", "on timeout election if term == 0:")
-"""It cannot recover from a split vote, so `compare` does not search for its invariant."""
+"""It is safe, but cannot recover from a split vote."""
 ONLY_FIXED_SIZES = CORRECT + "safety counted: size(votes) * size(votes) <= size(node) * size(node)\n"
 SMALL_COMPARISON = ("--nodes", "3", "--trials", "5", "--samples", "10")
 COMMANDS = {"check": (), "prove": (), "compare": (*SMALL_COMPARISON, "--json"), "report": ("--out", "report.html")}
@@ -106,7 +106,7 @@ def test_commands_agree_in_any_order(text, statuses, safety, order):
     assert run_cli("report", "--check", "report.html").returncode == 0
 
 
-@pytest.mark.parametrize("text", [pytest.param(LATE_BUG, id="late bug"), rare(ONE_ELECTION, name="proved")])
+@pytest.mark.parametrize("text", [pytest.param(LATE_BUG, id="late bug"), rare(CORRECT, name="proved")])
 def test_report_comes_first_and_is_verified_without_the_prover(text, monkeypatch):
     parts = () if text == LATE_BUG else ("--with", "comparison")
     assert run_on(text, "report", *COMMANDS["report"], *parts).returncode == (text == LATE_BUG)
@@ -127,6 +127,15 @@ def test_violation_that_the_prover_found_reaches_the_commands_that_do_not_prove(
     assert run_on(LATE_BUG, "generate", "--out", "elector", "--refuse-unsafe").returncode == 1
     assert not Path("elector").exists()
     assert run_on(LATE_BUG, "compare", *SMALL_COMPARISON, "--no-prove").returncode == 1
+
+
+def test_violation_that_check_found_with_other_bounds_reaches_the_commands_that_search_less():
+    assert run_on(LATE_BUG, "check", "--faults", "disk loss").returncode == 1
+    assert load_violation(api.parse(LATE_BUG), [None], DEFAULT_RUN) is None
+    assert run_on(LATE_BUG, "check", "--within", "3 nodes, term <= 2").returncode == 1
+    assert load_violation(api.parse(LATE_BUG), [None], DEFAULT_RUN) is not None
+    assert run_on(LATE_BUG, "generate", "--out", "elector").returncode == 1
+    assert not Path("elector").exists()
 
 
 def test_run_with_other_faults_does_not_replace_a_stored_violation():

@@ -1,4 +1,4 @@
-"""Keep a run that the prover has found as a trace file, and confirm that such a file refutes a spec."""
+"""Keep a run that a command has found as a trace file, and confirm that such a file refutes a spec."""
 
 from __future__ import annotations
 
