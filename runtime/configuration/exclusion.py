@@ -30,5 +30,6 @@ def require_exclusion(kinds: Mapping[str, Process[Any, Any]], sizes: Mapping[str
         raise ConfigError(
             f"exclusive: {next(iter(kinds.values())).protocol} cannot guarantee one leader at a time, because "
             f"{reason}. To accept that an old leader can still act while a new one does, add the line "
-            "`exclusive = false` above the first [table]"
+            "`exclusive = false` above the first [table]. Fencing tokens then protect your writes only if "
+            "`oneleader check` passes with this number of nodes"
         )
