@@ -70,9 +70,11 @@ def find_failover(evidence: Evidence, comparison: Comparison | None) -> Statemen
 
         column = choose_column(evidence.subject, comparison)
         if column.elections is not None and math.isfinite(median := column.elections.median.value):
-            return state(
+            figure = state(
                 "lease.median", time=format_rough_time(median), runs=column.elections.trials, sizes=column.title
             )
+            is_unsuited = comparison.timers is not None and comparison.timers.rejects_current
+            return state("lease.unsuited", median=figure) if is_unsuited else figure
     for figures in summarize_outages(evidence.timely)[:1]:
         if figures.node_failover is not None:
             sizes, runs = describe_sizes(evidence.protocol, [figures.sizes]), len(figures.node_failovers)

@@ -63,8 +63,8 @@ def list_warnings(comparison: Comparison) -> list[str]:
         *filter(None, [comparison.check_problem]),
         *(line for size in comparison.all_sizes for line in _list_size_warnings(comparison.protocol, size)),
         *(
-            f"The figures assume that some node may lead. They leave out the states in which `{claim}` asks for no "
-            "leader"
+            f"The figures assume that some node may lead. They leave out the states in which none may, because "
+            f"`{claim}` accepts them without a leader"
             for claim in dict.fromkeys(excuse.claim for excuse in comparison.assumptions.excuses)
         ),
         *filter(None, map(describe_failed_trials, list_columns(comparison))),

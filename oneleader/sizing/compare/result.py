@@ -137,6 +137,10 @@ class TimerAdvice:
     failing_goal: str = ""
     own_failing_goal: str = ""
 
+    @property
+    def rejects_current(self) -> bool:
+        return self.current is not None and (self.recommended is None or not self.recommended.setting.own)
+
 
 @immutable
 class Comparison:

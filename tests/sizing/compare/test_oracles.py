@@ -8,6 +8,8 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.search.verdict import Answer
+from oneleader.report.evidence import Evidence
+from oneleader.report.guarantees import find_failover
 from oneleader.sizing.compare.columns import list_columns
 from oneleader.sizing.compare.number_format import DOWNTIME_UNITS, SECONDS_PER_YEAR, format_downtime
 from oneleader.sizing.compare.requirements import find_objection
@@ -103,6 +105,7 @@ def test_timers_without_a_margin_are_replaced():
     result = api.compare(api.load("production"), nodes=[3], pauses="200 ms every 10 min", timers=timers, trials=2)
     advice = result.comparison.timers
     assert advice.lacks_margin
+    assert find_failover(Evidence(result.comparison.protocol), result.comparison).kind == "lease.unsuited"
     assert advice.recommended.setting.start > 0.2 + advice.recommended.setting.heartbeat + SCHEDULING_MARGIN
 
 
