@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from urllib.error import URLError
+from urllib.error import HTTPError
 from urllib.request import urlopen
 
 
@@ -39,7 +39,10 @@ def told(port: int, path: str) -> str | None:
     try:
         with urlopen(f"http://127.0.0.1:{port}{path}", timeout=5) as found:
             return str(found.read().decode())
-    except OSError, URLError:
+    except HTTPError as refusal:
+        refusal.close()
+        return None
+    except OSError:
         return None
 
 
