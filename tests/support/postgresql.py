@@ -24,6 +24,10 @@ POOL_SIZE = 8
 PASSWORD = "of-the-superuser"
 """Only a pooler that looks up passwords checks it."""
 
+# A forked worker clears its exit handlers. If one held the last reference, the worker would delete the directory.
+_TEMPLATES = contextlib.ExitStack()
+atexit.register(_TEMPLATES.close)
+
 
 class _DatabaseServer(Server):
     user = USER
@@ -130,9 +134,7 @@ def run_pgbouncer(target: PostgresServer, *, looks_up_passwords: bool = False) -
 @cache
 def _create_template() -> Path:
     """Return an empty data directory. Copying it is much cheaper than running `initdb` for every server."""
-    stack = contextlib.ExitStack()
-    atexit.register(stack.close)
-    folder = stack.enter_context(_create_directory())
+    folder = _TEMPLATES.enter_context(_create_directory())
     initdb = ("initdb", "-N", "-A", "trust", "-U", "postgres", "-E", "UTF8", str(folder / "data"))
     subprocess.run(initdb, user=USER, cwd=folder, check=True, stdout=subprocess.DEVNULL)
     return folder / "data"
