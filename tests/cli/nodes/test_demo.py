@@ -83,7 +83,9 @@ def test_demo_supports_several_process_types(tmp_path: Path) -> None:
 def test_demo_triggers_actions_needed_to_elect(tmp_path: Path) -> None:
     done = run(tmp_path, "spec/protocols/ring.elect", "--script", "wait")
     assert done.returncode == 0
-    assert re.fullmatch("oneleader: warning: .* may keep acting as leader, because .*\n", done.stderr)
+    overlap, violation = done.stderr.splitlines()  # The ring does not survive a lost message, and still runs.
+    assert re.fullmatch("oneleader: warning: .* may keep acting as leader, because .*", overlap)
+    assert re.fullmatch("oneleader: warning: .* is violated .*", violation)
     assert LEADS.search(done.stdout)
 
 
