@@ -134,7 +134,7 @@ def test_report_check_refuses_a_pdf(tmp_path: Path) -> None:
 def test_comparison_and_simulation_are_of_the_configured_cluster(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("oneleader.api.comparing.run_comparison", compare := Mock())
     monkeypatch.setattr("oneleader.api.comparing.tabulate_comparison", Mock())
-    monkeypatch.setattr("oneleader.api.comparing.advise_on_timers", Mock())
+    monkeypatch.setattr("oneleader.api.comparing.advise_on_timers", Mock(return_value=None))
     monkeypatch.setattr("oneleader.api.comparing.merge_comparisons", lambda *_: Comparison(protocol, Mock(), (), 0.0))
     monkeypatch.setattr("oneleader.tools.simulate.campaign.run_campaign", simulate := Mock())
     protocol = api.load("priority")
