@@ -85,7 +85,9 @@ def collect_files(repository: Path) -> dict[str, str]:
     }
     for subpackage, directory in SOURCES.items():
         files |= {f"{subpackage}/{path}": text for path, text in relocate_modules(repository / directory, PACKAGE)}
-    files |= {path: strip_comments(text) for path, text in files.items() if path.startswith("runtime/")}
+    files |= {path: strip_comments(text) for path, text in files.items() if path.startswith(("runtime/", "locks/"))}
+    public = {module.removeprefix(f"{PACKAGE}.").replace(".", "/") + ".py" for module in exports.values()}
+    files |= {path: strip_docstrings(files[path]) for path in files.keys() - public if path.startswith("locks/")}
     for path, text in files.items():
         if (
             path.startswith("runtime/")
