@@ -147,8 +147,6 @@ def test_figures_are_possible_for_every_spec(name, is_recipe):
             assert availability.least >= 0.99 ** sum(size.sizes) - 1e-12
         if elections is not None:
             assert 0 <= elections.median.value <= elections.percentile_99.value <= elections.worst
-        if name == "hosted_lock":  # A host grants only twice, so a run without any crash ends without a holder.
-            assert (result.exit_status, size.tolerance.largest, availability.most) == (1, None, 0)
-        elif size.explored.answer is not Answer.VIOLATED and elections is not None and not elections.limited:
+        if size.explored.answer is not Answer.VIOLATED and elections is not None and not elections.limited:
             assert availability.most > 0.9
         assert size.writes is None or 0 < size.writes.mean.value < 0.01
