@@ -184,7 +184,7 @@ def _identify_installation() -> str | None:
 
 @cache
 def _list_versions() -> tuple[str, ...]:
-    from importlib import metadata  # It is slow to import, and a violation does not need it.
+    from importlib import metadata  # It is slow to import.
 
     versions = [__version__, sys.version]
     for package in TRUSTED_PACKAGES:

@@ -138,6 +138,14 @@ def test_violation_that_check_found_with_other_bounds_reaches_the_commands_that_
     assert not Path("elector").exists()
 
 
+def test_interrupt_while_a_violation_is_stored_keeps_the_verdict(monkeypatch):
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("oneleader.modelcheck.proof.explain.saved_violations.save_violation", interrupt)
+    assert run_on(LATE_BUG, "check", "--within", "3 nodes, term <= 2").returncode == 1
+
+
 def test_run_with_other_faults_does_not_replace_a_stored_violation():
     protocol = api.parse(LATE_BUG)
     for options in ({"within": "3 nodes, term <= 2"}, {"faults": "disk loss"}):
