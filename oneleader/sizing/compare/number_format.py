@@ -74,6 +74,8 @@ def format_confidence_interval(estimate: Estimate, form: str) -> str:
 
 
 def format_availability(availability: Availability, significant: int = 3) -> str:
+    if availability.is_unknown:
+        return UNKNOWN
     least, most = format_percent(availability.least, significant), format_percent(availability.most, significant)
     return least if availability.most - availability.least < 1e-15 else f"{least} .. {most}"
 
@@ -90,6 +92,8 @@ def format_rough_availability(availability: Availability) -> str:
 
 def format_downtime(availability: Availability) -> str:
     """Format the time without a leader in a year, or its range if the availability is only bounded."""
+    if availability.is_unknown:
+        return UNKNOWN
 
     def format_part(part: float) -> str:
         seconds = max(part, 0.0) * SECONDS_PER_YEAR

@@ -21,7 +21,7 @@ from oneleader.sizing.compare.quorums import compute_quorum
 from oneleader.sizing.compare.request import Listener, Request
 from oneleader.sizing.compare.result import NOT_PROVED, PROVED, Comparison, ProofStatus, SizeResult
 from oneleader.sizing.compare.sizes import sizes_of
-from oneleader.sizing.compare.tolerance import Availability, Tolerance, compute_availability
+from oneleader.sizing.compare.tolerance import UNKNOWN_AVAILABILITY, Tolerance, compute_availability
 from oneleader.sizing.compare.trials import SimulationResult, allows_all_trials
 from oneleader.sizing.compare.write_latency import Writes, writes_of
 from oneleader.sizing.compare.zones import Layout, Placement, analyze_placement
@@ -197,7 +197,7 @@ class Record:
 
     def _summarize_size(self, cells: Cells) -> SizeResult:
         model, tolerance = self.build_model(cells.nodes), self._get_tolerance(cells.nodes)
-        availability = Availability(0.0, 1.0)
+        availability = UNKNOWN_AVAILABILITY
         if cells.tolerance is not None:
             each = self.request.assumptions.each
             availability = compute_availability(self.request.protocol, cells.sizes, tolerance, each)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from itertools import product
+from math import isclose
 from typing import Literal
 
 from oneleader.modelcheck.base.outcome import raise_if_interrupted
@@ -234,14 +235,27 @@ class Availability:
     most: float
     tested: float = 0.0
 
+    @property
+    def is_unknown(self) -> bool:
+        return self.least == 0 and isclose(self.most, 1)
+
     def without_tests(self) -> Availability:
         return Availability(self.least - self.tested, self.most)
 
 
+UNKNOWN_AVAILABILITY = Availability(0.0, 1.0)
+
+
 def sum_availability(outcomes: Iterable[tuple[float, ScenarioResult]]) -> Availability:
-    """Add up the probabilities of disjoint crash scenarios."""
+    """Add up the probabilities of disjoint crash scenarios.
+
+    If a cluster can get stuck while all processes are up, its downtime depends on how often that happens. Uptimes do
+    not tell that.
+    """
     least = unknown = tested = 0.0
     for probability, result in outcomes:
+        if result.answer is Answer.DOES_NOT and not result.scenario.down:
+            return UNKNOWN_AVAILABILITY
         least += probability if result.answer in SURVIVED else 0.0
         unknown += probability if result.answer is Answer.UNKNOWN else 0.0
         tested += probability if result.is_tested else 0.0

@@ -10,6 +10,7 @@ import pytest
 from oneleader.modelcheck.fault_tolerance.reference import ReferenceEngine
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, Scenario, ScenarioResult, describe_group
 from oneleader.modelcheck.fault_tolerance.scenarios import iter_crash_scenarios as every_crash
+from oneleader.sizing.compare.number_format import UNKNOWN, format_availability, format_downtime
 from oneleader.sizing.compare.tolerance import Tolerance, compute_availability, evaluate_tolerance
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.typechecking.overrides import check_from
@@ -92,6 +93,13 @@ def test_unknown_tolerance_gives_availability_range() -> None:
     found = compute_availability(RAFT, (3,), tolerance(RAFT, 3, 1, beyond=U), 0.9)
     assert found.least == pytest.approx(0.9**3 + 3 * 0.9**2 * 0.1)
     assert found.most == pytest.approx(1.0)
+
+
+@pytest.mark.parametrize("answers", [(D, D, D, D), (D, S, D, D), (U, U, U, U)])
+def test_uptimes_do_not_tell_the_availability_of_a_cluster_that_can_get_stuck_without_a_crash(answers) -> None:
+    found = compute_availability(RAFT, (3,), of_answers(*answers), 0.9)
+    assert (found.least, found.most) == pytest.approx((0, 1))
+    assert format_availability(found) == format_downtime(found) == UNKNOWN
 
 
 def test_split_brain_partition_is_detected() -> None:
