@@ -40,10 +40,10 @@ MAX_TESTED_SETTINGS = 6
 def advise_on_timers(comparison: Comparison, request: Request, world: World, run: RunContext) -> TimerAdvice | None:
     """Return the advice for the first recommended column, or else for the first one.
 
-    If `world` has no pauses, only the columns with too slow a network count, and there may be none.
+    If `world` has no pauses, only the columns with too slow a network or a missed deadline count. There may be none.
     """
     protocol, columns = comparison.protocol, (*list_choices(comparison), *list_columns(comparison))
-    column = next((own for own in columns if world.pauses is not None or _is_network_slow(request, own)), None)
+    column = next((own for own in columns if world.pauses is not None or _is_unsuited(request, own, run)), None)
     if column is None:
         return None
     world = _place(world, column)
@@ -74,11 +74,8 @@ def _place(world: World, column: Column) -> World:
     return world if column.placement is None else column.placement.layout.spread(world)
 
 
-def _is_network_slow(request: Request, column: Column) -> bool:
-    """Return whether heartbeats are too often answered only after the lease, or else the shortest election timeout.
-
-    This calculation spares most comparisons a simulation. A timed spec states its own limit on delays.
-    """
+def _is_unsuited(request: Request, column: Column, run: RunContext) -> bool:
+    """Return whether the timers need advice even without pauses. A timed spec states its own limit on delays."""
     protocol, size, assumptions = request.protocol, column.size, request.assumptions
     try:
         roles = infer_timer_roles(protocol)
@@ -89,11 +86,24 @@ def _is_network_slow(request: Request, column: Column) -> bool:
     ground, own = build_sweep(
         protocol, sizes, size.model.given, world, roles, assumptions.plan.seed, assumptions.timers
     )
-    if protocol.timed or not own.heartbeat or (ground.lease is not None and sizes[ground.lease.kind] < 2):
+    if protocol.timed:
+        return False
+    has_deadline = any(claim.kind is PropertyKind.RECOVERS and claim.within for claim in protocol.properties)
+    return _is_network_slow(ground, own, size.nodes) or (
+        has_deadline and bool(_find_failing_goal(request, column, ground, run, own))
+    )
+
+
+def _is_network_slow(ground: SweepParameters, own: Setting, nodes: int) -> bool:
+    """Return whether heartbeats are too often answered only after the lease, or else the shortest election timeout.
+
+    This calculation spares most comparisons a simulation.
+    """
+    if not own.heartbeat or (ground.lease is not None and ground.sizes[ground.lease.kind] < 2):
         return False
     if ground.lease is not None:
         return ground.start_measurement(own).lapses_per_day > ALLOWED_INTERRUPTIONS_PER_DAY
-    rate = estimate_lapse_rate(world, size.nodes, own.start, own.heartbeat)
+    rate = estimate_lapse_rate(ground.world, nodes, own.start, own.heartbeat)
     return rate * SECONDS_PER_DAY > ALLOWED_INTERRUPTIONS_PER_DAY
 
 

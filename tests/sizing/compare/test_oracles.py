@@ -117,10 +117,11 @@ def test_no_timers_are_recommended_that_break_a_deadline():
     assert (advice.recommended, advice.failing_goal) == (None, "soon")
 
 
-def test_given_timers_that_break_a_deadline_fail_the_comparison():
+@pytest.mark.parametrize("pauses", [{}, pytest.param({"pauses": "1 ms every 1 h"}, marks=pytest.mark.exhaustive)])
+def test_given_timers_that_break_a_deadline_fail_the_comparison(pauses):
     text = (ROOT / "spec/protocols/raft.elect").read_text(encoding="utf-8")
     text += "recovers soon with a quorum within 3 s: exists n in node: n.role == leader\n"
-    arguments = {"nodes": [3], "pauses": "1 ms every 1 h", "trials": 2, "prove": False, "bounds": "term <= 1"}
+    arguments = {"nodes": [3], "trials": 2, "prove": False, "bounds": "term <= 1", **pauses}
     result = api.compare(api.parse(text), timers={"election": "4s..6s"}, **arguments)
     assert [(cell.name, cell.size) for cell in result.table.violations] == [("soon", (3,))]
     assert (result.exit_status, result.comparison.timers.recommended) == (1, None)
@@ -141,7 +142,8 @@ def test_figures_are_possible_for_every_spec(name, is_recipe):
     for column in list_columns(result.comparison):
         availability, elections, size = column.availability, column.elections, column.size
         assert 0 <= availability.least <= availability.most <= 1 + 1e-12
-        assert all(read_downtime(part) <= SECONDS_PER_YEAR for part in format_downtime(availability).split(" .. "))
+        downtimes = () if availability.is_unknown else format_downtime(availability).split(" .. ")
+        assert all(read_downtime(part) <= SECONDS_PER_YEAR for part in downtimes)
         assert (size.tolerance.largest or 0) < sum(size.sizes)
         if size.tolerance.largest is not None:
             assert availability.least >= 0.99 ** sum(size.sizes) - 1e-12
