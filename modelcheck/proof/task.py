@@ -122,8 +122,8 @@ class ProofTask:
 
 
 def share_violation(task: ProofTask, failure: ProofFailure | None, run: RunContext) -> None:
-    """Store a safety violation of the spec under its own network and faults."""
-    if failure is None or failure.trace is None or not failure.is_real or failure.is_liveness:
+    """Store a violation of the spec under its own network and faults."""
+    if failure is None or failure.trace is None or not failure.is_real:
         return
     if task.has_own_assumptions:
         save_violation(task.original, failure.trace, run)

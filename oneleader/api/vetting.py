@@ -151,7 +151,7 @@ def _iter_other_runs(
     plan: CheckPlan, deployed: Sequence[tuple[int, ...]], spec: str, run: RunContext
 ) -> Iterator[tuple[Trace, str]]:
     """Yield a violation that a command has stored, or that walks find with a deployed size, each with its command."""
-    if (trace := load_violation(plan.protocol, [None], run.without_deadline())) is not None:
+    if (trace := load_violation(plan.protocol, [None], run.without_deadline(), with_liveness=True)) is not None:
         yield trace, f"oneleader prove {quote_path(spec)}"
     for sizes in deployed:
         try:

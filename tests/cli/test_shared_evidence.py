@@ -6,8 +6,11 @@ from unittest.mock import Mock
 
 import msgspec
 import pytest
+from click.exceptions import Exit
 
 from oneleader import api
+from oneleader.api.generating import GeneratedPackage
+from oneleader.cli.nodes import run_node
 from oneleader.modelcheck.base import earlier_runs, jobs
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof import prove
@@ -66,6 +69,9 @@ LATE_BUG = CORRECT.replace("if t > term:", "if t > term or t == term and t > 1:"
 """Two nodes can lead in the second term, which the check does not reach."""
 ONE_ELECTION = CORRECT.replace("on timeout election:", "on timeout election if term == 0:")
 """It is safe, but cannot recover from a split vote."""
+STUCK_PAIR = CORRECT.replace("on timeout election:", "on timeout election if term == 0 or size(node) != 2:")
+STUCK_PAIR += "recovers elects: exists n in node: n.role == leader\n"
+"""Only a cluster of two nodes, which no check has, cannot recover from a split vote."""
 ONLY_FIXED_SIZES = CORRECT + "safety counted: size(votes) * size(votes) <= size(node) * size(node)\n"
 SMALL_COMPARISON = ("--nodes", "3", "--trials", "5", "--samples", "10")
 COMMANDS = {"check": (), "prove": (), "compare": (*SMALL_COMPARISON, "--json"), "report": ("--out", "report.html")}
@@ -136,6 +142,39 @@ def test_violation_that_check_found_with_other_bounds_reaches_the_commands_that_
     assert load_violation(api.parse(LATE_BUG), [None], DEFAULT_RUN) is not None
     assert run_on(LATE_BUG, "generate", "--out", "elector").returncode == 1
     assert not Path("elector").exists()
+
+
+def test_dead_end_that_check_found_with_another_size_reaches_the_other_commands():
+    assert run_on(STUCK_PAIR, "check", "--within", "2 nodes, term <= 1").returncode == 1
+    assert load_violation(api.parse(STUCK_PAIR), [None], DEFAULT_RUN) is None
+    assert run_on(STUCK_PAIR, "generate", "--out", "elector").returncode == 1
+    assert run_on(STUCK_PAIR, "prove", "--nodes", "2", "--no-search").returncode == 1
+    assert run_on(STUCK_PAIR, "prove", "--nodes", "3", "--no-search").returncode != 1
+
+
+def test_comparison_fails_for_a_stored_dead_end_beyond_its_bounds():
+    text = STUCK_PAIR.replace("term == 0 or", "term < 9 or")
+    compare = ("compare", "--nodes", "2", "--trials", "2", "--no-prove", "--json")
+    assert run_on(text, *compare).returncode == 0
+    assert run_on(text, "check", "--within", "2 nodes, term <= 9").returncode == 1
+    assert run_on(text, *compare).returncode == 1
+
+
+def test_missed_deadline_with_the_users_network_is_not_stored():
+    text = CORRECT + "recovers soon within 3 s: exists n in node: n.role == leader\n"
+    assert api.check(api.parse(text), round_trips="5 s").exit_status == 1
+    assert load_violation(api.parse(text), [None], DEFAULT_RUN, with_liveness=True) is None
+
+
+def test_cached_node_is_refused_once_a_violation_is_known(monkeypatch, tmp_path):
+    monkeypatch.setattr(run_node, "writable_cache", lambda: tmp_path)
+    monkeypatch.setattr(run_node, "emit", lambda *_: GeneratedPackage({"__init__.py": ""}, "", "", 0.0))
+    protocol = api.parse(STUCK_PAIR)
+    assert run_node.get_cached_package(protocol, "my.elect").is_dir()
+    assert api.check(protocol, within="2 nodes, term <= 1").exit_status == 1
+    with pytest.raises(Exit):
+        run_node.get_cached_package(protocol, "my.elect")
+    assert run_node.get_cached_package(protocol, "my.elect", refuse_unsafe=False).is_dir()
 
 
 def test_interrupt_while_a_violation_is_stored_keeps_the_verdict(monkeypatch):

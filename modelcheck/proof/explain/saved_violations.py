@@ -6,13 +6,18 @@ import json
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 from oneleader.modelcheck.base.earlier_runs import may_reuse
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.trusted.scope import expand_size
 from oneleader.modelcheck.search.reuse import recall, remember
+from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.protocol import LIVENESS_KINDS, Fault, Protocol
+
+if TYPE_CHECKING:
+    from oneleader.modelcheck.replay.trace_file import SavedTrace
 
 HEADROOMS = (0, 2, 1_000)
 
@@ -34,41 +39,63 @@ def write_violation(trace: Trace) -> str:
 
 def replay_violation(text: str, protocol: Protocol, *, with_liveness: bool = False) -> Trace:
     """Replay an untrusted trace file under the spec's own assumptions. Raises InvalidViolationError."""
-    from oneleader.modelcheck.replay.run import ReplayError, find_differing_assumptions, replay
+    from oneleader.modelcheck.replay.run import ReplayError, replay
+
+    try:
+        return replay(_read_violation(text, protocol, with_liveness=with_liveness))
+    except ReplayError as error:
+        raise InvalidViolationError(str(error)) from None
+
+
+def _read_violation(text: str, protocol: Protocol, *, with_liveness: bool) -> SavedTrace:
+    """Read a trace file that claims a violation under the spec's own assumptions. Raises InvalidViolationError."""
+    from oneleader.modelcheck.replay.run import find_differing_assumptions
     from oneleader.modelcheck.replay.trace_file import read_trace
     from oneleader.modelcheck.replay.trace_writer import TraceError
 
     try:
         saved = read_trace(text, protocol if with_liveness else drop_liveness(protocol))
-        model = saved.model
-        if not saved.is_violation:
-            raise InvalidViolationError("the run names no violated property")
-        has_own_faults = all(any(_is_within(fault, own) for own in protocol.faults) for fault in model.faults)
-        if model.network != protocol.network or model.protocol.timing != protocol.timing or not has_own_faults:
-            raise InvalidViolationError("the run assumes another network, other faults or another timing than the spec")
-        if with_liveness and any(find_differing_assumptions(model, protocol)):
-            raise InvalidViolationError("the run makes other assumptions than the spec")
-        return replay(saved)
-    except (TraceError, ReplayError) as error:
+    except TraceError as error:
         raise InvalidViolationError(str(error)) from None
+    model = saved.model
+    if not saved.is_violation:
+        raise InvalidViolationError("the run names no violated property")
+    has_own_faults = all(any(_is_within(fault, own) for own in protocol.faults) for fault in model.faults)
+    if model.network != protocol.network or model.protocol.timing != protocol.timing or not has_own_faults:
+        raise InvalidViolationError("the run assumes another network, other faults or another timing than the spec")
+    if with_liveness and any(find_differing_assumptions(model, protocol)):
+        raise InvalidViolationError("the run makes other assumptions than the spec")
+    return saved
 
 
 def save_violation(protocol: Protocol, trace: Trace, run: RunContext) -> None:
-    """Store a run for later commands, if it refutes the spec under the spec's own assumptions."""
-    if may_reuse(run):
+    """Store a run for later commands, if it has the spec's own assumptions, delays and timers."""
+    is_liveness = is_liveness_violation(trace)
+    if may_reuse(run) and not (is_liveness and trace.model.pace != Pace()):
         with suppress(InvalidViolationError):
-            replay_violation(text := write_violation(trace), protocol)
+            _read_violation(text := write_violation(trace), protocol, with_liveness=is_liveness)
             known = recall(("violations", protocol), run) or {}
-            remember(("violations", protocol), {**known, trace.model.sizes: text}, run)
+            remember(("violations", protocol), {**known, (is_liveness, trace.model.sizes): text}, run)
 
 
-def load_violation(protocol: Protocol, sizes: Sequence[int | None], run: RunContext) -> Trace | None:
-    """Return a stored violation with one of the sizes, after the reference semantics has replayed it."""
-    for counts, text in sorted((recall(("violations", protocol), run) or {}).items()):
-        if any(size is None or expand_size(protocol, size) == counts for size in sizes):
+def load_violation(
+    protocol: Protocol, sizes: Sequence[int | None], run: RunContext, *, with_liveness: bool = False
+) -> Trace | None:
+    """Return a stored violation with one of the sizes, after the reference semantics has replayed it.
+
+    A violation of safety comes first.
+    """
+    for (is_liveness, counts), text in sorted((recall(("violations", protocol), run) or {}).items()):
+        has_size = any(size is None or expand_size(protocol, size) == counts for size in sizes)
+        if has_size and (with_liveness or not is_liveness):
             with suppress(InvalidViolationError):
-                return replay_violation(text, protocol)
+                return replay_violation(text, protocol, with_liveness=is_liveness)
     return None
+
+
+def is_liveness_violation(trace: Trace) -> bool:
+    name = trace.violation and trace.violation.property
+    return any(claim.name == name and claim.kind in LIVENESS_KINDS for claim in trace.model.protocol.properties)
 
 
 def drop_liveness(protocol: Protocol) -> Protocol:

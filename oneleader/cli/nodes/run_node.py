@@ -23,6 +23,8 @@ from oneleader.cli.output.console import exit_on_error, fail, name_flag, read
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.package import generate_package
 from oneleader.codegen.python.vendored import vendor_runtime
+from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.proof.explain.saved_violations import load_violation
 from oneleader.modelcheck.search.models import list_sizes
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.runtime.configuration.member_names import name_addresses, number_members
@@ -124,16 +126,19 @@ def get_cached_package(
     """Return the cache directory that holds the protocol's package.
 
     The spec is checked, and the package generated and proved, on first use, whenever its contents would change,
-    and for each new `deployed` size. It is not evicted while this process, or the node that replaces it, is running.
+    for each new `deployed` size, and once another command has found a violation. It is not evicted while this
+    process, or the node that replaces it, is running.
     """
     with exit_on_error("the cache"):
         cache = writable_cache() / "nodes"
         cache.mkdir(exist_ok=True)
         checked = [str(count) for sizes in deployed for count in sizes] if refuse_unsafe else ["unchecked"]
         directory = cache / "-".join((protocol.name, _hash_package(protocol), *checked))
-        if _pin_package(directory):
+        if not _pin_package(directory):
+            note = f"generating and verifying the node for {protocol.title} (first run only)"
+            print(f"oneleader: {note}", file=sys.stderr)
+        elif not refuse_unsafe or load_violation(protocol, [None], DEFAULT_RUN, with_liveness=True) is None:
             return directory
-        print(f"oneleader: generating and verifying the node for {protocol.title} (first run only)", file=sys.stderr)
         if refuse_unsafe:
             print_warnings(vet_or_exit(protocol, spec, deployed=deployed).warnings)
         staging = Path(tempfile.mkdtemp(prefix=".new-", dir=cache))
