@@ -7,20 +7,14 @@ from dataclasses import replace
 from functools import partial
 
 from oneleader.given_values import convert_for_nodes
-from oneleader.modelcheck.base.budgets import DEADLINE_STEPS
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.liveness.timely.deadlines import find_missed_deadline
-from oneleader.modelcheck.liveness.timely.stalls import find_stalls
-from oneleader.modelcheck.search.models import build_model
-from oneleader.modelcheck.search.options import Options
-from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.runtime.simulation.cluster import ImpossibleStepError, TwoLeadersError
 from oneleader.sizing.compare.advice import list_choices
 from oneleader.sizing.compare.columns import Column, list_columns
+from oneleader.sizing.compare.goals import build_pace, find_failing_goal, list_goals
 from oneleader.sizing.compare.request import Request
 from oneleader.sizing.compare.result import SCHEDULING_MARGIN, Comparison, TimerAdvice
 from oneleader.sizing.trials.distributions import scale_distribution
-from oneleader.sizing.trials.environment import tabulate_delays
 from oneleader.sizing.trials.lapses import estimate_lapse_rate
 from oneleader.sizing.trials.measurements import SECONDS_PER_DAY, Measurement
 from oneleader.sizing.trials.pool import Workers, start_workers
@@ -30,8 +24,6 @@ from oneleader.sizing.trials.timer_roles import TimerRolesError, count_electors,
 from oneleader.sizing.trials.world import Pauses, World
 from oneleader.sizing.tune.sweep import bound_interruption_rate, explore
 from oneleader.sizing.tune.validation import choose_and_validate, measure_again
-from oneleader.spec.builtin import is_correct_built_in
-from oneleader.spec.protocol import PropertyKind
 
 ALLOWED_INTERRUPTIONS_PER_DAY = 1.0
 MAX_TESTED_SETTINGS = 6
@@ -40,10 +32,10 @@ MAX_TESTED_SETTINGS = 6
 def advise_on_timers(comparison: Comparison, request: Request, world: World, run: RunContext) -> TimerAdvice | None:
     """Return the advice for the first recommended column, or else for the first one.
 
-    If `world` has no pauses, only the columns with too slow a network or a missed deadline count. There may be none.
+    If `world` has no pauses, only the columns with too slow a network count, and there may be none.
     """
     protocol, columns = comparison.protocol, (*list_choices(comparison), *list_columns(comparison))
-    column = next((own for own in columns if world.pauses is not None or _is_unsuited(request, own, run)), None)
+    column = next((own for own in columns if world.pauses is not None or _is_network_slow(request, own)), None)
     if column is None:
         return None
     world = _place(world, column)
@@ -74,8 +66,11 @@ def _place(world: World, column: Column) -> World:
     return world if column.placement is None else column.placement.layout.spread(world)
 
 
-def _is_unsuited(request: Request, column: Column, run: RunContext) -> bool:
-    """Return whether the timers need advice even without pauses. A timed spec states its own limit on delays."""
+def _is_network_slow(request: Request, column: Column) -> bool:
+    """Return whether heartbeats are too often answered only after the lease, or else the shortest election timeout.
+
+    This calculation spares most comparisons a simulation. A timed spec states its own limit on delays.
+    """
     protocol, size, assumptions = request.protocol, column.size, request.assumptions
     try:
         roles = infer_timer_roles(protocol)
@@ -86,24 +81,11 @@ def _is_unsuited(request: Request, column: Column, run: RunContext) -> bool:
     ground, own = build_sweep(
         protocol, sizes, size.model.given, world, roles, assumptions.plan.seed, assumptions.timers
     )
-    if protocol.timed:
-        return False
-    has_deadline = any(claim.kind is PropertyKind.RECOVERS and claim.within for claim in protocol.properties)
-    return _is_network_slow(ground, own, size.nodes) or (
-        has_deadline and bool(_find_failing_goal(request, column, ground, run, own))
-    )
-
-
-def _is_network_slow(ground: SweepParameters, own: Setting, nodes: int) -> bool:
-    """Return whether heartbeats are too often answered only after the lease, or else the shortest election timeout.
-
-    This calculation spares most comparisons a simulation.
-    """
-    if not own.heartbeat or (ground.lease is not None and ground.sizes[ground.lease.kind] < 2):
+    if protocol.timed or not own.heartbeat or (ground.lease is not None and sizes[ground.lease.kind] < 2):
         return False
     if ground.lease is not None:
         return ground.start_measurement(own).lapses_per_day > ALLOWED_INTERRUPTIONS_PER_DAY
-    rate = estimate_lapse_rate(ground.world, nodes, own.start, own.heartbeat)
+    rate = estimate_lapse_rate(world, size.nodes, own.start, own.heartbeat)
     return rate * SECONDS_PER_DAY > ALLOWED_INTERRUPTIONS_PER_DAY
 
 
@@ -146,26 +128,8 @@ def _is_partly_faster(setting: Setting, other: Setting) -> bool:
 def _find_failing_goal(
     request: Request, column: Column, ground: SweepParameters, run: RunContext, setting: Setting
 ) -> str:
-    """Name a `recovers` that fails with other timers, as when a heartbeat outlasts a timer that is not tuned."""
-    protocol, world = request.protocol, ground.world
-    if is_correct_built_in(protocol.name, protocol.source.text):
-        return ""
-    timers = tuple(
-        (name, round(1000 * low), round(1000 * high)) for name, (low, high) in ground.list_timers(setting).items()
-    )
-    pace = Pace(tabulate_delays(world.delay, max(map(max, world.distances), default=0.0)), timers)
-    model = replace(
-        build_model(protocol, request.row, column.size.sizes, Options()), given=column.size.model.given, pace=pace
-    )
-    for claim in (claim for claim in model.protocol.properties if claim.kind is PropertyKind.RECOVERS):
-        own = replace(model, faults=tuple(fault for fault in model.faults if fault.kind not in claim.without))
-        if claim.within is not None:
-            fails = find_missed_deadline(own, claim, DEADLINE_STEPS, run.check)[0].is_violated
-        else:
-            fails = any(result.fails_strictly for result in find_stalls(own, [claim], DEADLINE_STEPS, run.check))
-        if fails:
-            return claim.name
-    return ""
+    pace = build_pace(ground.world, ground.list_timers(setting))
+    return find_failing_goal(request, column, list_goals(request.protocol), pace, run)
 
 
 def _is_acceptable(result: Measurement) -> bool:

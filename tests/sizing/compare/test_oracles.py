@@ -117,11 +117,10 @@ def test_no_timers_are_recommended_that_break_a_deadline():
     assert (advice.recommended, advice.failing_goal) == (None, "soon")
 
 
-@pytest.mark.parametrize("pauses", [{}, pytest.param({"pauses": "1 ms every 1 h"}, marks=pytest.mark.exhaustive)])
-def test_given_timers_that_break_a_deadline_fail_the_comparison(pauses):
+def test_given_timers_that_break_a_deadline_fail_the_comparison():
     text = (ROOT / "spec/protocols/raft.elect").read_text(encoding="utf-8")
     text += "recovers soon with a quorum within 3 s: exists n in node: n.role == leader\n"
-    arguments = {"nodes": [3], "trials": 2, "prove": False, "bounds": "term <= 1", **pauses}
+    arguments = {"nodes": [3], "pauses": "1 ms every 1 h", "trials": 2, "prove": False, "bounds": "term <= 1"}
     result = api.compare(api.parse(text), timers={"election": "4s..6s"}, **arguments)
     assert [(cell.name, cell.size) for cell in result.table.violations] == [("soon", (3,))]
     assert (result.exit_status, result.comparison.timers.recommended) == (1, None)

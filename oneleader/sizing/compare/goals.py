@@ -1,0 +1,63 @@
+"""Test the `recovers` properties of a spec with the round trips and the timers of a deployment."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+
+from oneleader.modelcheck.base.budgets import DEADLINE_STEPS
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.liveness.timely.deadlines import find_missed_deadline
+from oneleader.modelcheck.liveness.timely.stalls import find_stalls
+from oneleader.modelcheck.search.models import build_model
+from oneleader.modelcheck.search.options import Options
+from oneleader.modelcheck.search.table import Cell, Mark
+from oneleader.modelcheck.semantics.pace import Pace
+from oneleader.sizing.compare.columns import Column, list_columns
+from oneleader.sizing.compare.request import Request
+from oneleader.sizing.compare.result import Comparison
+from oneleader.sizing.trials.environment import tabulate_delays
+from oneleader.sizing.trials.world import World
+from oneleader.spec.builtin import is_correct_built_in
+from oneleader.spec.protocol import Property, PropertyKind, Protocol
+
+
+def add_missed_deadlines(comparison: Comparison, request: Request, run: RunContext) -> Comparison:
+    """Return the comparison with the deadlines that each column misses in the stated environment."""
+    deadlines = [claim for claim in list_goals(comparison.protocol) if claim.within is not None]
+    world, timers = request.assumptions.world, request.assumptions.timers
+    cells, problems = [], []
+    for column in list_columns(comparison):
+        pace = build_pace(world if column.placement is None else column.placement.layout.spread(world), timers)
+        if goal := find_failing_goal(request, column, deadlines, pace, run):
+            cells.append(Cell(goal, column.size.sizes, Mark.VIOLATED, reason=f"{goal} fails if {pace.describe()}"))
+            problems.append(f"With {column.title}, `{goal}` misses its deadline if {pace.describe()}")
+    return comparison.add_failed_check(cells, problems[0]) if cells else comparison
+
+
+def list_goals(protocol: Protocol) -> list[Property]:
+    """Return the properties to test. A timed spec states its own limit on delays, and keeps its timers."""
+    if protocol.timed or is_correct_built_in(protocol.name, protocol.source.text):
+        return []
+    return [claim for claim in protocol.properties if claim.kind is PropertyKind.RECOVERS]
+
+
+def build_pace(world: World, timers: Mapping[str, tuple[float, float]]) -> Pace:
+    """Return the pace of runs without zones, in which every message is as slow as one between the most distant two."""
+    durations = tuple((name, round(1000 * low), round(1000 * high)) for name, (low, high) in timers.items())
+    return Pace(tabulate_delays(world.delay, max(map(max, world.distances), default=0.0)), durations)
+
+
+def find_failing_goal(request: Request, column: Column, goals: Iterable[Property], pace: Pace, run: RunContext) -> str:
+    """Name the first goal that fails, as when a heartbeat outlasts another timer, or return an empty string."""
+    for claim in goals:
+        model = build_model(request.protocol, request.row, column.size.sizes, Options())
+        faults = tuple(fault for fault in model.faults if fault.kind not in claim.without)
+        model = replace(model, given=column.size.model.given, pace=pace, faults=faults)
+        if claim.within is not None:
+            fails = find_missed_deadline(model, claim, DEADLINE_STEPS, run.check)[0].is_violated
+        else:
+            fails = any(result.fails_strictly for result in find_stalls(model, [claim], DEADLINE_STEPS, run.check))
+        if fails:
+            return claim.name
+    return ""
