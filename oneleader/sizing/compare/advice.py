@@ -131,10 +131,11 @@ def _recommend_placement(comparison: Comparison) -> str:
     if len(comparison.placements) == 1:
         return "This placement has a zone whose loss or isolation it does not tolerate. Try others with --zones."
     most_available = max(comparison.placements, key=lambda placement: placement.availability.least)
-    return (
-        "None of these placements tolerates the loss and the isolation of every zone. The most available one is "
-        f"{most_available.layout}, with {format_rough_availability(most_available.availability)}."
-    )
+    verdict = "None of these placements tolerates the loss and the isolation of every zone."
+    if most_available.availability.is_unknown:
+        return verdict
+    figure = format_rough_availability(most_available.availability)
+    return f"{verdict} The most available one is {most_available.layout}, with {figure}."
 
 
 def _rank(column: Column) -> tuple[int, float, float]:

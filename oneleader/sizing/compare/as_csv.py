@@ -60,7 +60,7 @@ def _build_row(protocol: Protocol, result: SizeResult) -> dict[str, Cell]:
         "tolerance_condition": describe_needs(result.tolerance.needs),
         "tolerance_evidence": result.tolerance.evidence,
         "crashes_survived_tested": result.tolerance.largest if is_tested else None,
-        "availability_tested": result.availability.least if is_tested else None,
+        "availability_tested": _get_availability(result) if is_tested else None,
     }
 
 
@@ -68,8 +68,12 @@ def _build_unaided_cells(result: SizeResult) -> dict[str, Cell]:
     """Return the figures without inputs, which count tests too."""
     return {
         "crashes_survived_without_inputs": result.tolerance.largest,
-        "availability_without_inputs": result.availability.least,
+        "availability_without_inputs": _get_availability(result),
     }
+
+
+def _get_availability(result: SizeResult) -> float | None:
+    return None if result.availability.is_unknown else result.availability.least
 
 
 def _estimate_cells(name: str, estimate: Estimate | None) -> dict[str, Cell]:

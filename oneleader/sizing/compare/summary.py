@@ -322,10 +322,11 @@ def format_placement(placement: Placement, width: int) -> Iterator[str]:
         median = format_rough_time(elections.median.value)
         tail = _format_tail(elections)
         failover = f" The median failover time is {median}, and the p99 is {tail}."
+    if not placement.availability.is_unknown:
+        figure = format_rough_availability(placement.availability)
+        verdict += f" Its availability is {figure} if each zone is up {100 * layout.uptime:.10g} % of the time."
     yield from wrap(
-        f"{verdict} Its availability is {format_rough_availability(placement.availability)} if each zone is up "
-        f"{100 * layout.uptime:.10g} % of the time. "
-        f"Each write latency assumes that the leader is in that zone, with round trips of "
+        f"{verdict} Each write latency assumes that the leader is in that zone, with round trips of "
         f"{_format_round_trips(layout)} between zones.{failover}",
         width,
     )
