@@ -51,6 +51,7 @@ class Store:
 
     name: str
     max_entries: int
+    max_entry_bytes: int = MAX_ENTRY_BYTES
 
     def load(self, key: str) -> str | None:
         """Return the text that is stored under `key`, or None."""
@@ -69,7 +70,7 @@ class Store:
         """Store a text under `key` unless it is too long, and evict the least recently used entries."""
         path = self._locate(key)
         content = text.encode()
-        if len(content) > MAX_ENTRY_BYTES:
+        if len(content) > self.max_entry_bytes:
             return
         with suppress(OSError):
             path.parent.mkdir(parents=True, exist_ok=True)

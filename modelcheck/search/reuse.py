@@ -118,15 +118,17 @@ class EarlierRun:
             _save(RESULTS, self._safety_key, exploration, self._shared)
 
 
-def recall(inputs: object, run: RunContext, shared: Sequence[object] = ()) -> Any:
+def recall(inputs: object, run: RunContext, shared: Sequence[object] = (), store: Store = RESULTS) -> Any:
     """Return the result that `remember` has stored for `inputs`, or None."""
-    return _load(RESULTS, _Key.build(inputs), shared) if may_reuse(run) else None
+    return _load(store, _Key.build(inputs), shared) if may_reuse(run) else None
 
 
-def remember(inputs: object, result: object, run: RunContext, shared: Sequence[object] = ()) -> None:
+def remember(
+    inputs: object, result: object, run: RunContext, shared: Sequence[object] = (), store: Store = RESULTS
+) -> None:
     """Store a result. It may refer to the `shared` objects, whose current versions the reader supplies."""
     if may_reuse(run):
-        _save(RESULTS, _Key.build(inputs), result, shared)
+        _save(store, _Key.build(inputs), result, shared)
 
 
 def recall_or_compute[T](

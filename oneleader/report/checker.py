@@ -15,7 +15,12 @@ from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.proof.explain.saved_violations import InvalidViolationError, replay_violation, write_violation
+from oneleader.modelcheck.proof.explain.saved_violations import (
+    InvalidViolationError,
+    load_violation,
+    replay_violation,
+    write_violation,
+)
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof
 from oneleader.modelcheck.render.summary import describe_passed_size
@@ -138,7 +143,10 @@ class Checker:
             self.verdicts[-1] = add_unmet_premises(self.verdicts, self._options, is_strict=True)
 
     def seek_violation(self) -> ProverViolation | None:
-        """Run the cheap search of `check`. A violation that has no run for a reader to replay becomes a verdict."""
+        """Run the cheap search of `check`, and look for a stored run.
+
+        A violation that has no run for a reader to replay becomes a verdict.
+        """
         protocol = self.protocol
         if is_correct_built_in(protocol.name, protocol.source.text):
             return None  # The tests confirm that it finds nothing.
@@ -157,7 +165,8 @@ class Checker:
                         return read_violation(write_violation(search.trace), protocol)
                 self.verdicts.append(replace(verdict, explorations=(search,), skipped=(), skipped_models=()))
                 return None
-        return None
+        stored = load_violation(protocol, [None], self.run, with_liveness=True, has_other_timers=bool(self.pace.timers))
+        return None if stored is None else read_violation(write_violation(stored), protocol)
 
     def _announce(self, verdict: Verdict) -> None:
         if verdict.answer is not Answer.HOLDS:

@@ -13,6 +13,7 @@ from dataclasses import replace
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.results import Reason, TimelyResult
 from oneleader.modelcheck.proof.explain.counterexamples import describe_violation
+from oneleader.modelcheck.proof.explain.saved_violations import is_liveness_violation
 from oneleader.modelcheck.proof.trusted.certificate.manifest import CertificateContents
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import MEMBERSHIP_THEOREM
@@ -40,7 +41,7 @@ from oneleader.report.proofs import list_proved_properties
 from oneleader.report.scope import Scope
 from oneleader.report.time_limit import TimeLimit
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import LIVENESS_KINDS, Protocol
+from oneleader.spec.protocol import Protocol
 from oneleader.tools.explorer.frames import convert_for_report
 
 MEMORY_LIMIT_BYTES = 2**28
@@ -117,7 +118,8 @@ def collect_inputs(
         on_result(warning)
     if violation is None and scope.is_strict() and not checker.is_violated:
         violation = checker.seek_violation()
-    is_unsafe = _has_safety_violation(checker.verdicts) or (violation is not None and not _is_liveness(violation.trace))
+    has_unsafe_run = violation is not None and not is_liveness_violation(violation.trace)
+    is_unsafe = has_unsafe_run or _has_safety_violation(checker.verdicts)
     result = violation if is_unsafe else certify(protocol, run)
     certified = result if isinstance(result, CertificateArchive) else None
     violation = result if isinstance(result, ProverViolation) else violation
@@ -170,11 +172,6 @@ def _list_timely_failures(timely: Sequence[TimelyResult]) -> Iterator[RefutedPro
             finding = FAILS_WITH_TIMERS if result.is_stall else Reason.DEAD_END.description
             reason = f"{describe_sizes(result.model)}: {result.claim.name}: {finding}"
             yield RefutedProperty(result.claim.name, result.model, reason, result.trace)
-
-
-def _is_liveness(trace: Trace) -> bool:
-    names = (claim.name for claim in trace.model.protocol.properties if claim.kind in LIVENESS_KINDS)
-    return trace.violation is not None and trace.violation.property in names
 
 
 def _has_safety_violation(verdicts: list[Verdict]) -> bool:

@@ -1,5 +1,6 @@
 """The commands share their evidence, and give the same answers in any order while reuse is on."""
 
+import csv
 import json
 from pathlib import Path
 from unittest.mock import Mock
@@ -152,12 +153,39 @@ def test_dead_end_that_check_found_with_another_size_reaches_the_other_commands(
     assert run_on(STUCK_PAIR, "prove", "--nodes", "3", "--no-search").returncode != 1
 
 
-def test_comparison_fails_for_a_stored_dead_end_beyond_its_bounds():
+def test_comparison_and_report_fail_for_a_stored_dead_end_beyond_their_bounds():
     text = STUCK_PAIR.replace("term == 0 or", "term < 9 or")
     compare = ("compare", "--nodes", "2", "--trials", "2", "--no-prove", "--json")
     assert run_on(text, *compare).returncode == 0
     assert run_on(text, "check", "--within", "2 nodes, term <= 9").returncode == 1
-    assert run_on(text, *compare).returncode == 1
+    assert run_on(text, *compare, "--timer", "election=1s..2s").returncode == 1
+    assert run_on(text, "report", "--nodes", "2", "--out", "report.html").returncode == 1
+    assert run_cli("report", "--check", "report.html").returncode == 0
+
+
+def test_long_run_with_another_fairness_is_stored_and_a_reader_accepts_it():
+    text = "protocol counter\nprocess node:\n    count: nat = 0\naction add: count := count + 1\n"
+    text += "safety small: count != 400\ncheck quick: 1 node, count <= 1\n"
+    assert run_on(text, "check", "--within", "1 node, count <= 401", "--fairness", "weak delivery").returncode == 1
+    assert run_on(text, "report", "--nodes", "1", "--out", "report.html").returncode == 1
+    assert run_cli("report", "--check", "report.html").returncode == 0
+
+
+@pytest.mark.parametrize("options", [("--timer", "election=5s..6s"), ("--round-trips", "4s")])
+def test_comparison_fails_for_a_deadline_that_the_stated_environment_misses(options):
+    text = CORRECT + "recovers soon within 3 s: exists n in node: n.role == leader\n"
+    text = text.replace("    timer election", "    timer other: 1 s\n    timer election")
+    text += "on timeout other: reset other\n"
+    text = text.replace("on start:", "on start:\n    reset other")
+    done = run_on(text, "compare", *SMALL_COMPARISON, "--no-prove", *options)
+    assert done.returncode == 1
+    assert "`soon` misses its deadline" in " ".join(done.stdout.split())
+
+
+def test_csv_has_no_figure_for_an_unknown_availability():
+    assert run_on(ONE_ELECTION, "compare", *SMALL_COMPARISON, "--no-prove", "--csv", "sizes.csv").returncode == 1
+    (row,) = csv.DictReader(Path("sizes.csv").read_text().splitlines())
+    assert [row[f"availability_{name}"] for name in ("least", "most", "without_inputs")] == ["0.0", "1.0", ""]
 
 
 def test_missed_deadline_with_the_users_network_is_not_stored():

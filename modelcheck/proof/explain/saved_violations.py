@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from oneleader.modelcheck.base.earlier_runs import may_reuse
+from oneleader.modelcheck.base.earlier_runs import Store, may_reuse
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.trusted.scope import expand_size
 from oneleader.modelcheck.search.reuse import recall, remember
@@ -20,6 +20,8 @@ if TYPE_CHECKING:
     from oneleader.modelcheck.replay.trace_file import SavedTrace
 
 HEADROOMS = (0, 2, 1_000)
+VIOLATIONS = Store("violations", max_entries=100, max_entry_bytes=2**24)
+"""Each entry has the runs of one spec, which are much longer than other results."""
 
 
 class InvalidViolationError(Exception):
@@ -49,7 +51,7 @@ def replay_violation(text: str, protocol: Protocol, *, with_liveness: bool = Fal
 
 def _read_violation(text: str, protocol: Protocol, *, with_liveness: bool) -> SavedTrace:
     """Read a trace file that claims a violation under the spec's own assumptions. Raises InvalidViolationError."""
-    from oneleader.modelcheck.replay.run import find_differing_assumptions
+    from oneleader.modelcheck.replay.run import find_differing_assumptions, is_about_the_future
     from oneleader.modelcheck.replay.trace_file import read_trace
     from oneleader.modelcheck.replay.trace_writer import TraceError
 
@@ -63,7 +65,7 @@ def _read_violation(text: str, protocol: Protocol, *, with_liveness: bool) -> Sa
     has_own_faults = all(any(_is_within(fault, own) for own in protocol.faults) for fault in model.faults)
     if model.network != protocol.network or model.protocol.timing != protocol.timing or not has_own_faults:
         raise InvalidViolationError("the run assumes another network, other faults or another timing than the spec")
-    if with_liveness and any(find_differing_assumptions(model, protocol)):
+    if is_about_the_future(model, saved.shows) and any(find_differing_assumptions(model, protocol)):
         raise InvalidViolationError("the run makes other assumptions than the spec")
     return saved
 
@@ -74,22 +76,29 @@ def save_violation(protocol: Protocol, trace: Trace, run: RunContext) -> None:
     if may_reuse(run) and not (is_liveness and trace.model.pace != Pace()):
         with suppress(InvalidViolationError):
             _read_violation(text := write_violation(trace), protocol, with_liveness=is_liveness)
-            known = recall(("violations", protocol), run) or {}
-            remember(("violations", protocol), {**known, (is_liveness, trace.model.sizes): text}, run)
+            known = recall(protocol, run, store=VIOLATIONS) or {}
+            remember(protocol, {**known, (is_liveness, trace.model.sizes): text}, run, store=VIOLATIONS)
 
 
 def load_violation(
-    protocol: Protocol, sizes: Sequence[int | None], run: RunContext, *, with_liveness: bool = False
+    protocol: Protocol,
+    sizes: Sequence[int | None],
+    run: RunContext,
+    *,
+    with_liveness: bool = False,
+    has_other_timers: bool = False,
 ) -> Trace | None:
     """Return a stored violation with one of the sizes, after the reference semantics has replayed it.
 
-    A violation of safety comes first.
+    A violation of safety comes first. A stall says nothing about a cluster that `has_other_timers`.
     """
-    for (is_liveness, counts), text in sorted((recall(("violations", protocol), run) or {}).items()):
+    for (is_liveness, counts), text in sorted((recall(protocol, run, store=VIOLATIONS) or {}).items()):
         has_size = any(size is None or expand_size(protocol, size) == counts for size in sizes)
         if has_size and (with_liveness or not is_liveness):
             with suppress(InvalidViolationError):
-                return replay_violation(text, protocol, with_liveness=is_liveness)
+                trace = replay_violation(text, protocol, with_liveness=is_liveness)
+                if not (has_other_timers and trace.violation is not None and trace.violation.is_stall):
+                    return trace
     return None
 
 
