@@ -1,4 +1,4 @@
-"""A small correct election, and an edit of it for each kind of violation."""
+"""Two correct elections, and an edit of each for every kind of violation."""
 
 SOUND = """protocol small
 
@@ -69,8 +69,7 @@ check quick: 3 nodes, term <= 1
 """
 
 
-def edit(*changes):
-    text = SOUND
+def edit(*changes, text=SOUND):
     for old, new in changes:
         assert text.count(old) == 1, old
         text = text.replace(old, new)
@@ -96,5 +95,61 @@ BROKEN = {
     "never-elects": edit(
         ("role == candidate and t == term", "role == candidate and t > term"),
         ("recovers elects with a quorum: exists n in node: n.role == leader\n", ""),
+    ),
+}
+
+TINY = """protocol tiny
+
+process node ordered:
+    leading: bool = false
+    durable asked: bool = false
+    timer retry: 300 ms
+
+message request()
+message vote()
+
+network: loss, duplication, reordering
+faults: restart
+
+on start:
+    reset retry
+
+on timeout retry if forall n in node: n <= self:
+    asked := true
+    broadcast request()
+    reset retry
+
+on request() from peer:
+    send vote() to peer
+
+on vote() from peer if asked:
+    leading := true
+
+leader if leading with token 1
+
+recovers elects: exists n in node: n.leading
+
+check quick: 2 nodes
+"""
+"""Only the highest node campaigns. It has so few states that every command decides it at once."""
+TINY_BROKEN = {
+    "two-leaders": edit((" if forall n in node: n <= self", ""), text=TINY),
+    "beyond-the-bounds": edit(
+        ("    timer retry", "    round: nat = 0\n    timer retry"),
+        ("    asked := true\n", "    asked := true\n    round := round + 1\n"),
+        ("check quick: 2 nodes", "safety few: round < 3\ncheck quick: 2 nodes, round <= 1"),
+        text=TINY,
+    ),
+    "dead-end": edit(("on start:\n", "on start:\n    if not asked:\n    "), text=TINY),
+    "lost-message": edit(("    broadcast request()\n    reset retry\n", "    broadcast request()\n"), text=TINY),
+    "livelock": edit(
+        ("    timer retry", "    timer nag: 100 ms\n    timer retry"),
+        ("on start:\n", "on timeout nag:\n    reset nag\n    reset retry\n\non start:\n    reset nag\n"),
+        text=TINY,
+    ),
+    "never-elects": edit(
+        ("peer if asked", "peer if asked and peer > self"),
+        ("recovers elects: exists n in node: n.leading\n", ""),
+        text=TINY,
     ),
 }

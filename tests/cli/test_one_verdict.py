@@ -8,13 +8,13 @@ from oneleader import api
 from oneleader.api import comparing
 from oneleader.modelcheck.base import budgets
 from oneleader.sizing.compare.as_csv import comparison_to_csv
-from tests.cli.elections import BROKEN, SOUND, edit
+from tests.cli.elections import BROKEN, SOUND, TINY, TINY_BROKEN, edit
 from tests.cli.entry_points import collect_statuses
 from tests.compiler import needs_compiler
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled", "default_walks")]
 
-COSTLY = ("never-elects", "livelock")
+LARGER = pytest.mark.exhaustive
 
 
 @pytest.fixture
@@ -24,19 +24,24 @@ def few_steps(monkeypatch):
 
 
 @pytest.mark.usefixtures("few_steps", "reused_results")
-def test_every_entry_point_passes_a_correct_spec(tmp_path):
-    statuses = collect_statuses(SOUND, tmp_path, nodes=3)
+@pytest.mark.parametrize("text", [pytest.param(TINY, id="tiny"), pytest.param(SOUND, id="small", marks=LARGER)])
+def test_every_entry_point_passes_a_correct_spec(text, tmp_path):
+    statuses = collect_statuses(text, tmp_path, nodes=3)
     assert statuses == dict.fromkeys(statuses, 0)
 
 
 @pytest.mark.usefixtures("few_steps", "reused_results")
 @pytest.mark.parametrize(
-    "kind", [pytest.param(kind, marks=pytest.mark.exhaustive) if kind in COSTLY else kind for kind in BROKEN]
+    "text",
+    [
+        *(pytest.param(text, id=f"tiny-{kind}") for kind, text in TINY_BROKEN.items()),
+        *(pytest.param(text, id=kind, marks=LARGER) for kind, text in BROKEN.items()),
+    ],
 )
-def test_every_entry_point_fails_for_each_kind_of_violation(kind, tmp_path):
-    statuses = collect_statuses(BROKEN[kind], tmp_path, nodes=3)
+def test_every_entry_point_fails_for_each_kind_of_violation(text, tmp_path):
+    statuses = collect_statuses(text, tmp_path, nodes=3)
     # A comparison measures no coverage, and cannot rule out an election beyond its bounds.
-    assert statuses == dict.fromkeys(statuses, 1) | ({"compare": 3} if kind == "never-elects" else {})
+    assert statuses == dict.fromkeys(statuses, 1) | ({"compare": 3} if text == BROKEN["never-elects"] else {})
     assert not any((tmp_path / name).exists() for name in ("elector", "package", "dist"))
 
 
