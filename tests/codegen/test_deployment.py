@@ -22,6 +22,8 @@ from tests.codegen.deployment_support import RAFT, documents, files
 from tests.golden import assert_golden
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 GOLDEN = Path(__file__).parent / "golden" / "deployment"
 INSTRUCTION = re.compile(
     r"FROM \S+|RUN .+|COPY \S+ \S+|VOLUME \S+|USER [0-9]+:[0-9]+|EXPOSE( [0-9]+)+|STOPSIGNAL SIG[A-Z]+"

@@ -15,6 +15,8 @@ from oneleader.addons.fault_injection.listeners import listen_on_endpoint
 from tests.addons.fault_injection.lease_probes import PROBES, RECORDED, connect, run_probe
 from tests.runtime.coordination.servers import KubernetesServer, started
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def apiserver(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Any]:

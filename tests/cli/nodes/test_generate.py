@@ -222,6 +222,7 @@ def test_generate_without_jinja2_prints_install_hint(command: str, tmp_path: Pat
 
 def test_spec_that_misses_an_obligation_is_generated_without_the_guarantee(tmp_path: Path) -> None:
     text = (ROOT / "spec" / "protocols" / "raft.elect").read_text(encoding="utf-8")
+    text = text.partition("check full:")[0]  # The larger clusters only take time.
     (tmp_path / "mine.elect").write_text(text.replace(" if t >= term:", ":"), encoding="utf-8")
     done = run(str(tmp_path / "mine.elect"), "--out", str(tmp_path / "elector"), "--quiet")
     assert done.returncode == DONE

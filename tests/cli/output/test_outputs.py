@@ -16,6 +16,8 @@ from oneleader.outputs import kinds
 from tests.paths import PYTHONPATH, ROOT
 from tests.support.commands import cli_command
 
+pytestmark = pytest.mark.slow
+
 
 def test_write_whole_preserves_symlink(tmp_path: Path) -> None:
     (tmp_path / "far").mkdir()

@@ -15,6 +15,8 @@ from oneleader.modelcheck.base.cores import count_default_jobs, count_usable_cor
 from oneleader.modelcheck.base.executor import process_pool
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 
+pytestmark = pytest.mark.slow
+
 RUN = RunContext(jobs=3)
 
 

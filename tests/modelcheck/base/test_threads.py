@@ -17,6 +17,8 @@ from oneleader.modelcheck.proof.trusted.parallel import map_forked
 from oneleader.modelcheck.proof.trusted.solvers import open_z3_pool
 from tests.support.waiting import eventually
 
+pytestmark = pytest.mark.slow
+
 RUN = RunContext(jobs=2)
 
 

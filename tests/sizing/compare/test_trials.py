@@ -17,6 +17,8 @@ from oneleader.sizing.trials.trials import Election, NoStableLeaderError, disabl
 from oneleader.sizing.trials.trials import Idle as Stretch
 from oneleader.sizing.trials.world import World
 
+pytestmark = pytest.mark.slow
+
 PLAN = Plan(trials=120, seed=5, stretches=2, seconds=5.0)
 
 

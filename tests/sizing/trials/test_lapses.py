@@ -18,6 +18,8 @@ from oneleader.sizing.trials.timer_roles import infer_timer_roles
 from oneleader.sizing.trials.world import Pauses, World
 from tests.recipes.recipes_support import edit_production
 
+pytestmark = pytest.mark.slow
+
 PAUSES = 150
 RARELY = 1e8
 """The seconds between pauses at which they do not overlap."""
