@@ -213,7 +213,7 @@ def main() -> int:
     load = os.getloadavg()[0]
     with tempfile.TemporaryDirectory() as name:
         Path(name, "busy.elect").write_text(add_position(list_builtin_specs()["production"].read_text()))
-        program = "from oneleader import api; api.generate(api.load('busy.elect'), 'elector')"
+        program = "from oneleader import api; api.generate(api.load('busy.elect'), 'elector', allow_unsafe=True)"
         subprocess.run([sys.executable, "-c", program], cwd=name, check=True)
         rows = [asyncio.run(measure(Path(name), ms, options.seconds, options.trials)) for ms in options.sync_ms]
     is_met = all(row.losses == 0 and row.ratio <= MAX_FAILOVER_RATIO for row in rows)
