@@ -50,7 +50,7 @@ def find_missed_deadline(
     found: list[BoundedResponseResult] = []
 
     def confirm(sample: Sample, trial: Trial) -> bool:
-        for trace in iter_shorter_runs(trials, sample, trial, _is_late):
+        for trace in iter_shorter_runs(trials, sample, trial, is_late):
             check_stop()
             with suppress(InvalidCounterexampleError, UndecidedRunError):
                 if cluster.tick:
@@ -108,7 +108,7 @@ def prepare_trials(model: Model, claim: Property) -> Trials:
     return Trials(cluster, timed.protocol.properties[0])
 
 
-def _is_late(outage: Outage) -> bool:
+def is_late(outage: Outage) -> bool:
     assert outage.trials.claim.within is not None
     return not outage.wait_until(outage.trials.claim.within)
 
@@ -124,7 +124,7 @@ def find_late_run(trials: Trials, trace: Trace, faults: LastingFaults) -> tuple[
         for kind in list_trials(faults):
             begun = (Outage.begin(trials, start, faults, trial) for trial in kind)
             outages = list(filter(None, begun))
-            if late := list(filter(_is_late, outages)):
+            if late := list(filter(is_late, outages)):
                 outage, limit = late[0], show_duration(claim.within)
                 if reveals_stall(outage):
                     latest, took, aftermath = (

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache, partial
-from itertools import permutations
+from itertools import islice, permutations
 from random import Random
 
 from oneleader.modelcheck.base import budgets
@@ -20,6 +20,7 @@ from oneleader.modelcheck.liveness.timely.last_state import confirm_briefly
 from oneleader.modelcheck.liveness.timely.observers import abstract_states
 from oneleader.modelcheck.liveness.timely.restarts import covers_restarts, find_harmful_restart
 from oneleader.modelcheck.liveness.timely.runs import SEED, Start
+from oneleader.modelcheck.liveness.timely.slow_runs import iter_missed_deadlines
 from oneleader.modelcheck.liveness.timely.survey import Sample, Survey
 from oneleader.modelcheck.liveness.timely.trials import BRIEF, Trials
 from oneleader.modelcheck.liveness.timely.walks import Position, lose_messages, read_state, repeat_steps, take_walk
@@ -50,7 +51,7 @@ def find_stalls(
 
     The test takes at least `steps` steps, and more as long as its walks find new kinds of local state. The outages
     of each `recovers` without a stall follow, and then the disturbances. The `excused` properties already have a run
-    to a stall that an input ends.
+    to a stall that an input ends. A further result is for a deadline that one of those outages has missed.
     """
     cluster, rng, initial = Cluster(model), Random(seed), get_initial_state(model)
     tests = [_Test(Trials(cluster, claim), check_stop) for claim in claims]
@@ -94,6 +95,7 @@ def find_stalls(
         if test.trace is None and covers_restarts(test.trials):
             trace, given_up = find_harmful_restart(test.trials, steps, check_stop)
             results[number] = replace(results[number], trace=trace, given_up=test.given_up + given_up)
+    results += islice((late for result in tuple(results) for late in iter_missed_deadlines(result, check_stop)), 1)
     if results and not any(result.fails_strictly for result in results):
         results[0] = replace(results[0], disturbances=count_needless_elections(cluster, steps, check_stop, seed))
     return [replace(result, has_runtime_error=cluster.failed_step is not None) for result in results]

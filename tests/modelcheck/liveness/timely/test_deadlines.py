@@ -10,6 +10,8 @@ from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.liveness.searches.bounded_response import check_bounded_response
 from oneleader.modelcheck.liveness.timely import outages
 from oneleader.modelcheck.liveness.timely.deadlines import find_missed_deadline
+from oneleader.modelcheck.liveness.timely.last_state import confirm_stall
+from oneleader.modelcheck.liveness.timely.stalls import find_stalls
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.questions import plan_models
 from oneleader.modelcheck.traces.trace import is_behaviour
@@ -112,3 +114,30 @@ def test_deadline_is_tested_in_a_cluster_that_has_run_for_long(period, rounds):
     text += "on timeout clock: is_old := true\non timeout patience: leads := true\n"
     _, result = take_test(text, "3 s")
     assert result.reason is Reason.TOO_LATE
+
+
+SLEEPER = """\
+protocol sleeper
+process node:
+    ready: bool = false
+    timer wake: 1 s .. 3 s
+faults: restart
+on start: reset wake
+on timeout wake: ready := true
+recovers wakes: ready
+check quick: 1 node
+"""
+
+
+@pytest.mark.parametrize(
+    ("deadline", "is_missed"),
+    [("within 2 s: ready", True), ("within 4 s: ready", False), ("within 2 s: ready or not ready", False)],
+)
+def test_slowest_run_of_a_plain_goal_is_tried_against_a_deadline(deadline, is_missed):
+    protocol = api.parse(f"{SLEEPER}recovers soon {deadline}\n")
+    (model,) = plan_models(protocol, protocol.checks[0], Options())
+    plain, *missed = find_stalls(model, liveness_properties(model)[:1], 2_000, lambda: None)
+    assert 2_000 < plain.times.longest <= 3_000
+    assert [(result.claim.name, result.fails_strictly) for result in missed] == [("soon", True)] * is_missed
+    for result in missed:
+        assert confirm_stall(result.trace, result.claim, result.trace.violation.lasting).property == "soon"
