@@ -96,6 +96,8 @@ def _replay(saved: str, protocol: Protocol) -> tuple[str, str | None]:
         scope = f"under its own assumptions, which differ from the spec's in {differences}"
         return f"the last counterexample still fails {scope}", None
     model = outcome.trace.model
+    if model.pace.delays:
+        return f"the last counterexample still fails if a round trip takes {model.pace.describe_round_trip()}", None
     return (
         f"the last counterexample still fails ({outcome.reason})",
         f"{describe_sizes(model)}, {describe_bounds(model)}",

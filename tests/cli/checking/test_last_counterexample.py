@@ -10,6 +10,7 @@ import pytest
 from oneleader.cli.checking import check as command
 from oneleader.cli.checking import last_counterexample
 from oneleader.modelcheck.base.earlier_runs import REUSE_VARIABLE
+from tests.cli.elections import TINY
 from tests.golden import assert_golden
 from tests.support.commands import HOLDS, VIOLATED, Result, run_cli
 
@@ -87,3 +88,11 @@ def test_endless_replay_is_abandoned(tmp_path: Path, monkeypatch: pytest.MonkeyP
     monkeypatch.setattr(last_counterexample, "_replay", lambda *_: threading.Event().wait())
     result = check(tmp_path, BROKEN)
     assert (result.returncode, last_counterexample.UNDETERMINED in result.stderr) == (VIOLATED, True)
+
+
+@pytest.mark.usefixtures("default_walks")
+def test_miss_on_a_slow_network_does_not_contradict_a_check_of_a_quick_one(tmp_path: Path) -> None:
+    text = TINY + "recovers soon within 2 s: exists n in node: n.leading\n"
+    assert check(tmp_path, text, "--round-trips", "5s").returncode == VIOLATED
+    quick = check(tmp_path, text)
+    assert (quick.returncode, len(list_notes(quick))) == (HOLDS, 1)
