@@ -61,7 +61,7 @@ def list_warnings(comparison: Comparison) -> list[str]:
         unmeasured.setdefault(size.problem, []).append(format_size(comparison.protocol, size))
     return [
         *filter(None, [comparison.check_problem]),
-        *(line for size in comparison.all_sizes for line in _list_size_warnings(comparison.protocol, size)),
+        *(line for size in comparison.all_sizes for line in _list_size_warnings(comparison, size)),
         *(
             f"The figures assume that some node may lead. They leave out the states in which none may, because "
             f"`{claim}` accepts them without a leader"
@@ -100,9 +100,11 @@ def _describe_violation(protocol: Protocol, size: SizeResult) -> str:
     return f"{format_size(protocol, size)}: the protocol violates a property ({size.explored.reason}); {advice}"
 
 
-def _list_size_warnings(protocol: Protocol, size: SizeResult) -> Iterator[str]:
+def _list_size_warnings(comparison: Comparison, size: SizeResult) -> Iterator[str]:
+    protocol = comparison.protocol
     name = format_size(protocol, size)
-    if size.explored.answer is Answer.VIOLATED:
+    has_own_advice = comparison.check_problem and any(cell.size == size.sizes for cell in comparison.failed_check)
+    if size.explored.answer is Answer.VIOLATED and not has_own_advice:
         yield _describe_violation(protocol, size)
     for case in size.tolerance.split_brain:
         yield (

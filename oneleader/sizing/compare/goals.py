@@ -20,18 +20,24 @@ from oneleader.sizing.trials.environment import tabulate_delays
 from oneleader.sizing.trials.world import World
 from oneleader.spec.builtin import is_correct_built_in
 from oneleader.spec.protocol import Property, PropertyKind, Protocol
+from oneleader.spec.shell import quote_path
 
 
 def add_missed_deadlines(comparison: Comparison, request: Request, run: RunContext) -> Comparison:
-    """Return the comparison with the deadlines that each column misses in the stated environment."""
-    deadlines = [claim for claim in list_goals(comparison.protocol) if claim.within is not None]
+    """Return the comparison with a deadline that each column misses. The runs of any other goal may show that too."""
+    goals = sorted(list_goals(comparison.protocol), key=lambda claim: claim.within is None)
+    if not goals or goals[0].within is None:
+        return comparison
     world, timers = request.assumptions.world, request.assumptions.timers
     cells, problems = [], []
     for column in list_columns(comparison):
         pace = build_pace(world if column.placement is None else column.placement.layout.spread(world), timers)
-        if goal := find_failing_goal(request, column, deadlines, pace, run):
+        if goal := find_failing_goal(request, column, goals, pace, run):
             cells.append(Cell(goal, column.size.sizes, Mark.VIOLATED, reason=f"{goal} fails if {pace.describe()}"))
-            problems.append(f"With {column.title}, `{goal}` misses its deadline if {pace.describe()}")
+            command = f"oneleader check {quote_path(comparison.protocol.source.name)}"
+            advice = f"run `{command} --round-trips {pace.round_trip:g}ms`"
+            advice = f"copy the timers into the spec, and {advice}" if timers else advice
+            problems.append(f"With {column.title}, `{goal}` fails if {pace.describe()}. For a counterexample, {advice}")
     return comparison.add_failed_check(cells, problems[0]) if cells else comparison
 
 
@@ -55,9 +61,10 @@ def find_failing_goal(request: Request, column: Column, goals: Iterable[Property
         faults = tuple(fault for fault in model.faults if fault.kind not in claim.without)
         model = replace(model, given=column.size.model.given, pace=pace, faults=faults)
         if claim.within is not None:
-            fails = find_missed_deadline(model, claim, DEADLINE_STEPS, run.check)[0].is_violated
-        else:
-            fails = any(result.fails_strictly for result in find_stalls(model, [claim], DEADLINE_STEPS, run.check))
-        if fails:
-            return claim.name
+            if find_missed_deadline(model, claim, DEADLINE_STEPS, run.check)[0].is_violated:
+                return claim.name
+            continue
+        for result in find_stalls(model, [claim], DEADLINE_STEPS, run.check):
+            if result.fails_strictly and not any(fault.kind in result.claim.without for fault in faults):
+                return result.claim.name
     return ""

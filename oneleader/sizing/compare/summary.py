@@ -35,6 +35,7 @@ from oneleader.sizing.compare.unaided import WITHOUT_INPUTS, list_forbidden_inpu
 from oneleader.sizing.compare.zones import Layout, Placement, Zone
 from oneleader.sizing.trials.distributions import Constant, Distribution
 from oneleader.sizing.uncalled_inputs import describe_uncalled_inputs
+from oneleader.spec.protocol import PropertyKind
 
 TITLE_WIDTH = 23
 MIN_COLUMN_WIDTH = 14
@@ -274,6 +275,7 @@ def _list_notes(comparison: Comparison) -> Iterator[str]:
     yield from describe_unmodelled_options(comparison)
     yield from describe_constants(comparison)
     yield from describe_uncalled_inputs(comparison.protocol)
+    yield from _describe_exceeded_deadlines(comparison)
     sizes = comparison.all_sizes
     if any(size.quorum is None for size in sizes):
         yield "The quorum and the write latency are shown only if the spec uses one `quorum(...)` for all nodes."
@@ -283,6 +285,18 @@ def _list_notes(comparison: Comparison) -> Iterator[str]:
         could_prove = any(not size.has_safety_answer and size.proof == ProofStatus() for size in sizes)
         options = f"{'--prove, ' if could_prove else ''}--time, --memory or other --bounds"
         yield f"Some results are unknown: {'; '.join(sorted(reasons)[:3])}. Try {options}."
+
+
+def _describe_exceeded_deadlines(comparison: Comparison) -> Iterator[str]:
+    """Keep the reader from taking a deadline that has passed its test for a limit on the failover time."""
+    tails = (column.elections.percentile_99.value for column in list_columns(comparison) if column.elections)
+    longest = 0.0 if comparison.is_violated else max(tails, default=0.0)
+    for claim in comparison.protocol.properties:
+        if claim.kind is PropertyKind.RECOVERS and claim.quorum_of and claim.within and claim.within < 1000 * longest:
+            yield (
+                f"The p99 failover time exceeds the deadline of `{claim.name}`. That deadline is tested with fewer "
+                "runs, and leaves out the wait for the old leader's lease."
+            )
 
 
 def format_placements(comparison: Comparison, width: int) -> Iterator[str]:

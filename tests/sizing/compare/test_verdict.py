@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from oneleader import api
+from oneleader.sizing.compare.summary import list_remarks
 from oneleader.sizing.compare.verdict import tabulate_comparison
 from tests.compiler import needs_compiler
 from tests.sizing.compare.made import RAFT, comparison, of_size, tolerance
@@ -62,3 +63,11 @@ def test_full_link_that_stops_time_leaves_safety_unknown():
     protocol = api.parse(STANDBY)
     results = api.check(protocol), api.compare(protocol, nodes=[2], trials=2, samples=2, prove=False)
     assert [result.table.grade("one_leader_per_token").value for result in results] == ["unknown", "unknown"]
+
+
+@pytest.mark.parametrize(("deadline", "is_named"), [("500 ms", True), ("700 ms", False)])
+def test_deadline_below_the_p99_failover_time_is_named(deadline, is_named):
+    goal = f"recovers soon with a quorum within {deadline}: exists n in node: n.role == leader\n"
+    protocol = api.parse(RAFT.source.text + goal)
+    remarks = list_remarks(comparison(of_size(protocol, 3, tolerance(protocol, 3, 1)), protocol=protocol))
+    assert any("`soon`" in remark for remark in remarks) == is_named
