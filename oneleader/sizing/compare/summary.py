@@ -281,7 +281,10 @@ def _list_notes(comparison: Comparison) -> Iterator[str]:
         yield "The quorum and the write latency are shown only if the spec uses one `quorum(...)` for all nodes."
     reasons = {result.reason for size in sizes for result in size.tolerance.unknown}
     reasons |= {size.explored.reason for size in sizes if not size.has_safety_answer}
-    if reasons and all(size.explored.answer is not Answer.VIOLATED for size in sizes):
+    stuck = [size for size in sizes if size.tolerance.crashes[0].answer is Survival.DOES_NOT]
+    if stuck:
+        yield "The availability of a cluster that can get stuck without any crash is unknown."
+    if reasons and len(stuck) < len(sizes) and all(size.explored.answer is not Answer.VIOLATED for size in sizes):
         could_prove = any(not size.has_safety_answer and size.proof == ProofStatus() for size in sizes)
         options = f"{'--prove, ' if could_prove else ''}--time, --memory or other --bounds"
         yield f"Some results are unknown: {'; '.join(sorted(reasons)[:3])}. Try {options}."

@@ -65,6 +65,12 @@ def test_full_link_that_stops_time_leaves_safety_unknown():
     assert [result.table.grade("one_leader_per_token").value for result in results] == ["unknown", "unknown"]
 
 
+@pytest.mark.parametrize(("tolerated", "is_stuck"), [(-1, True), (1, False)])
+def test_unknown_availability_of_a_stuck_cluster_is_explained(tolerated, is_stuck):
+    remarks = list_remarks(comparison(of_size(RAFT, 3, tolerance(RAFT, 3, tolerated))))
+    assert any("stuck" in remark for remark in remarks) == is_stuck
+
+
 @pytest.mark.parametrize(("deadline", "is_named"), [("500 ms", True), ("700 ms", False)])
 def test_deadline_below_the_p99_failover_time_is_named(deadline, is_named):
     goal = f"recovers soon with a quorum within {deadline}: exists n in node: n.role == leader\n"
