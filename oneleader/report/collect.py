@@ -44,9 +44,6 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.explorer.frames import convert_for_report
 
-MEMORY_LIMIT_BYTES = 2**28
-"""The memory limit in bytes for the search of one size. Unlike a time limit, it does not depend on machine load."""
-
 
 @immutable
 class CertificateArchive:
@@ -107,7 +104,7 @@ def collect_inputs(
     """
     check_source(protocol)
     limit = TimeLimit(math.inf) if is_unlimited else TimeLimit(seconds, scope.list_unfinished())
-    memory_bytes = 0 if is_unlimited and scope.is_strict() else MEMORY_LIMIT_BYTES
+    memory_bytes = 0 if is_unlimited and scope.is_strict() else scope.get_memory_bytes()
     checker = Checker(protocol, run, scope, on_result, memory_bytes, limit, pace)
     first, *others = checks = scope.list_checks(protocol)
     checker.run_checks([first])

@@ -21,6 +21,10 @@ class Scope:
         """Return whether the spec and the settings are judged as `check` and a node do by default today."""
         return True
 
+    def get_memory_bytes(self) -> int:
+        """Return the memory limit for the search of one size. Unlike a time limit, it does not depend on the load."""
+        return 2**30
+
     def follows_deployment(self) -> bool:
         """Return whether the figures use the author's settings, and leave out the states in which no node may lead."""
         return True

@@ -56,6 +56,9 @@ class StatedScope(Scope):
     def is_strict(self) -> bool:
         return self.stored.format >= FIRST_FORMAT_WITH_TABLE
 
+    def get_memory_bytes(self) -> int:
+        return super().get_memory_bytes() if self.is_strict() else 2**28
+
     def runs_later_checks(self, default: bool, *, is_proved: bool, has_counterexample: bool) -> bool:
         if self.is_strict():
             return default
