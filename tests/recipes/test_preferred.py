@@ -118,7 +118,7 @@ def test_rest_ends_when_no_other_node_leads(monkeypatch, fault):
     ("old", "new", "claim"),
     [
         (" and role == follower and not benched:", " and role == follower:", "a_benched_node_only_follows"),
-        (" and not preferred and claimant in", " and claimant in", "a_preferred_leader_hears_no_claims"),
+        ("        and not preferred\n", "", "a_preferred_leader_hears_no_claims"),
         ("            reset settle\n", "            steady := true\n", "a_claim_must_last"),
         ("            reset settle\n        reset lapse\n", "        reset settle\n", "the_leadership_returns"),
     ],

@@ -1,10 +1,12 @@
 """Take each recipe through every command, and then run, fail over and upgrade real nodes."""
 
 import json
+import re
 import sys
 
 import pytest
 
+from oneleader.modelcheck.base import budgets
 from tests.cli.nodes.nodes_support import Nodes
 from tests.recipes.recipes_support import RECIPES, edit_production, read_settings
 from tests.support.commands import run_cli
@@ -48,14 +50,18 @@ def await_guaranteed_leader(cluster, above=-1):
 
 
 @pytest.mark.parametrize("recipe", RECIPES)
-def test_recipe_is_verified_deployed_and_upgraded(tmp_path, recipe, reused_results):
+def test_recipe_is_verified_deployed_and_upgraded(tmp_path, recipe, reused_results, monkeypatch):
     following = (recipe, "witness" if recipe == "tenure" else "tenure")
     (tmp_path / "my.elect").write_text(edit_production(recipe))
-    (tmp_path / "next.elect").write_text(edit_production(*following))
     run_step(tmp_path, "check", "my.elect", "--check", "quick")
     run_step(tmp_path, "prove", "my.elect", "--sizes", "3,4,5")
     run_step(tmp_path, "compare", "my.elect", "--nodes", "3", "--trials", "20", "--samples", "100")
     run_step(tmp_path, "report", "my.elect", "--out", "report.html")
+    # A check that runs out of time before a build warns, so the builds get only the quick one, and all the time.
+    monkeypatch.setattr(budgets, "GENERATION_CHECK_SECONDS", 3600.0)
+    monkeypatch.setattr(budgets, "GENERATION_TOTAL_SECONDS", 3600.0)
+    for name, recipes in (("my", [recipe]), ("next", following)):
+        (tmp_path / f"{name}.elect").write_text(re.sub(r"check full:.*\n( .*\n)*", "", edit_production(*recipes)))
     first, _ = build(tmp_path, recipe, "my")
     second, advice = build(tmp_path, recipe, "next", "--upgrades", "my.elect")
     assert "rolling upgrade" in advice
