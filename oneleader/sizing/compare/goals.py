@@ -56,8 +56,9 @@ def build_pace(world: World, timers: Mapping[str, tuple[float, float]]) -> Pace:
 
 def find_failing_goal(request: Request, column: Column, goals: Iterable[Property], pace: Pace, run: RunContext) -> str:
     """Name the first goal that fails, as when a heartbeat outlasts another timer, or return an empty string."""
-    for claim in goals:
+    for goal in goals:
         model = build_model(request.protocol, request.row, column.size.sizes, Options())
+        claim = next(claim for claim in model.protocol.properties if claim.name == goal.name)
         faults = tuple(fault for fault in model.faults if fault.kind not in claim.without)
         model = replace(model, given=column.size.model.given, pace=pace, faults=faults)
         if claim.within is not None:

@@ -293,12 +293,12 @@ def _list_notes(comparison: Comparison) -> Iterator[str]:
 def _describe_exceeded_deadlines(comparison: Comparison) -> Iterator[str]:
     """Keep the reader from taking a deadline that has passed its test for a limit on the failover time."""
     tails = (column.elections.percentile_99.value for column in list_columns(comparison) if column.elections)
-    longest = 0.0 if comparison.is_violated else max(tails, default=0.0)
+    longest = 0.0 if comparison.is_violated or comparison.protocol.timed else max(tails, default=0.0)
     for claim in comparison.protocol.properties:
         if claim.kind is PropertyKind.RECOVERS and claim.quorum_of and claim.within and claim.within < 1000 * longest:
             yield (
                 f"The p99 failover time exceeds the deadline of `{claim.name}`. That deadline is tested with fewer "
-                "runs, and leaves out the wait for the old leader's lease."
+                "runs, and leaves out any wait for the old leader's lease."
             )
 
 
