@@ -180,6 +180,7 @@ def test_comparison_fails_for_a_deadline_that_the_stated_environment_misses(opti
     done = run_on(text, "compare", *SMALL_COMPARISON, "--no-prove", *options)
     assert done.returncode == 1
     assert "oneleader check my.elect --round-trips" in " ".join(done.stdout.split())
+    assert "soon is only tested" not in done.stdout
 
 
 def test_csv_has_no_figure_for_an_unknown_availability():

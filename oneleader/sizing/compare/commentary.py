@@ -118,7 +118,7 @@ def _list_size_warnings(comparison: Comparison, size: SizeResult) -> Iterator[st
         yield f"{name}: {claim} {'passes' if claim in size.explored.tested else 'holds'} {describe_needs(needs)}"
     conditions = [result for result in size.timely if not result.fails_strictly]
     yield from (f"{name}: {warning}" for warning in warn_of_timely_findings(conditions))
-    for claim in size.explored.tested:
+    for claim in (claim for claim in size.explored.tested if claim != size.explored.violated):
         yield f"{name}: {claim} is only tested on random states"
     keeping_leader = [case for case in size.tolerance.crashes if case.answer is Survival.KEEPS]
     if keeping_leader:
