@@ -108,6 +108,8 @@ def rare(*values, name):
 )
 def test_commands_agree_in_any_order(text, statuses, safety, order):
     results = {command: run_on(text, command, *COMMANDS[command]) for command in order}
+    if order[0] != "check" and 1 in statuses:  # These tests skip the random walks, with which it finds the bug itself.
+        statuses = (1, *statuses[1:])
     assert tuple(results[command].returncode for command in COMMANDS) == statuses
     assert json.loads(results["compare"].stdout)["sizes"][0]["proof"]["status"] == safety
     assert run_cli("report", "--check", "report.html").returncode == 0
@@ -134,6 +136,7 @@ def test_violation_that_the_prover_found_reaches_the_commands_that_do_not_prove(
     assert run_on(LATE_BUG, "generate", "--out", "elector", "--refuse-unsafe").returncode == 1
     assert not Path("elector").exists()
     assert run_on(LATE_BUG, "compare", *SMALL_COMPARISON, "--no-prove").returncode == 1
+    assert run_on(LATE_BUG, "check").returncode == 1
 
 
 def test_violation_that_check_found_with_other_bounds_reaches_the_commands_that_search_less():

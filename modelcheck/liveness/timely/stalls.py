@@ -253,11 +253,11 @@ class _Test:
 def move_run(trace: Trace, model: Model) -> Trace | None:
     """Return a stall or a dead end in a model with other bounds, or None if that model does not contain it."""
     violation, own = trace.violation, trace.model
-    assert violation is not None and violation.lasting is not None
+    assert violation is not None
     if model == own:
         return trace
     claim = next((claim for claim in model.protocol.properties if claim.name == violation.property), None)
-    if claim is None or (model.only is not None and claim.name not in model.only):
+    if claim is None or violation.lasting is None or (model.only is not None and claim.name not in model.only):
         return None
     if get_initial_state(model).processes != trace.start.processes:
         return None

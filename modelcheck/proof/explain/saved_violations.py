@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+import sys
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from oneleader.modelcheck.base.earlier_runs import Store, may_reuse
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.trusted.scope import expand_size
 from oneleader.modelcheck.search.reuse import recall, remember
 from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.traces.trace import Trace
@@ -20,8 +20,8 @@ if TYPE_CHECKING:
     from oneleader.modelcheck.replay.trace_file import SavedTrace
 
 HEADROOMS = (0, 2, 1_000)
-VIOLATIONS = Store("violations", max_entries=100, max_entry_bytes=2**24)
-"""Each entry has the runs of one spec, which are much longer than other results."""
+VIOLATIONS = Store("violations", max_entries=100, max_entry_bytes=sys.maxsize)
+"""Each entry has the runs of one spec. None is too long to keep, because it stops a node from being built."""
 
 
 class InvalidViolationError(Exception):
@@ -80,6 +80,10 @@ def save_violation(protocol: Protocol, trace: Trace, run: RunContext) -> None:
             remember(protocol, {**known, (is_liveness, trace.model.sizes): text}, run, store=VIOLATIONS)
 
 
+def has_violations(protocol: Protocol, run: RunContext) -> bool:
+    return recall(protocol, run, store=VIOLATIONS) is not None
+
+
 def load_violation(
     protocol: Protocol,
     sizes: Sequence[int | None],
@@ -88,18 +92,27 @@ def load_violation(
     with_liveness: bool = False,
     has_other_timers: bool = False,
 ) -> Trace | None:
-    """Return a stored violation with one of the sizes, after the reference semantics has replayed it.
+    """Return the first result of `iter_violations`, or None."""
+    traces = iter_violations(protocol, sizes, run, with_liveness=with_liveness, has_other_timers=has_other_timers)
+    return next(traces, None)
 
-    A violation of safety comes first. A stall says nothing about a cluster that `has_other_timers`.
+
+def iter_violations(
+    protocol: Protocol, sizes: Sequence[int | None], run: RunContext, *, with_liveness: bool, has_other_timers: bool
+) -> Iterator[Trace]:
+    """Yield each stored violation with one of the sizes, after the reference semantics has replayed it.
+
+    Those of safety come first. A stall says nothing about a cluster that `has_other_timers`.
     """
+    from oneleader.modelcheck.proof.trusted.scope import expand_size  # It is slow to import.
+
     for (is_liveness, counts), text in sorted((recall(protocol, run, store=VIOLATIONS) or {}).items()):
         has_size = any(size is None or expand_size(protocol, size) == counts for size in sizes)
         if has_size and (with_liveness or not is_liveness):
             with suppress(InvalidViolationError):
                 trace = replay_violation(text, protocol, with_liveness=is_liveness)
                 if not (has_other_timers and trace.violation is not None and trace.violation.is_stall):
-                    return trace
-    return None
+                    yield trace
 
 
 def is_liveness_violation(trace: Trace) -> bool:

@@ -10,16 +10,14 @@ from itertools import islice
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Hit, Outcome, SamplingInfo, Status
-from oneleader.modelcheck.liveness.timely.runs import SEED
 from oneleader.modelcheck.liveness.timely.runtime_errors import MAX_STEPS, iter_failing_runs
 from oneleader.modelcheck.liveness.timely.walks import repeat_steps
 from oneleader.modelcheck.search.models import DEFAULT_CHANNEL
+from oneleader.modelcheck.search.random_runs.known_runs import summarize_run
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkTarget
 from oneleader.modelcheck.search.random_runs.walks import WalkViolation, fit_violation, repeat_violation
 from oneleader.modelcheck.semantics.model import Model, Step
 from oneleader.modelcheck.semantics.properties import FAILURE, CheckedProperty, list_checked_properties
-from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.modelcheck.traces.shrink import Shrinker, replay_to_hit
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Protocol, Row
@@ -73,10 +71,7 @@ def _confirm(
     for position in raised:
         limits = range(target.row.bounds[position].limit, row.bounds[position].limit + 1)
         row = _set_limit(row, position, limits[bisect_left(limits, True, key=partial(contains_run, position))])
-    hit, sampled = Hit(checked, len(taken), None, is_shortest=False), SamplingInfo(SEED, 1, is_default=True)
-    covered = frozenset(point for item in (take_initial_step(model), *trace.steps) for point in item.taken)
-    count = len(trace)
-    outcome = Outcome(Status.VIOLATION, count, count, (1,) * count, (hit,), covered, frozenset(), 0.0, 0, sampled)
+    outcome = summarize_run(shrinker.get_trace(), checked)
     fitted = replace(target, model=build(row), row=row)
     return fit_violation(protocol, fitted, outcome, partial(repeat_violation, taken, checked))
 

@@ -55,6 +55,7 @@ class WalkViolation:
     """A run that the walks have found. `within` is a row of a check that contains it, and `check` an unused name.
 
     If the `outcome` has no violation, the run is that of the timely runs, and ends in a dead end or a stall.
+    A run from an earlier command may also end in a cycle or miss a deadline.
     """
 
     outcome: Outcome
@@ -90,7 +91,7 @@ class WalkViolation:
     def dead_end(self) -> RecoversResult | None:
         """The result of the `recovers` that the run violates, if it does."""
         model, violation = self.trace.model, self.trace.violation
-        if self.outcome.violations or violation is None or violation.is_stall:
+        if violation is None or violation.lasting is None or violation.is_stall:
             return None
         claim = next(claim for claim in model.protocol.properties if claim.name == violation.property)
         result = RecoversResult(claim, Reason.DEAD_END, engine="python", trace=self.trace, is_sampled=True)

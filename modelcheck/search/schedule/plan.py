@@ -94,6 +94,12 @@ def _may_walk(agenda: Agenda) -> bool:
     return agenda.request.walks is not None and agenda.walks.within is None
 
 
+def _lacks_known_run(agenda: Agenda) -> bool:
+    """Return whether an earlier command may have found a violation that the tests of this one have missed."""
+    walks = agenda.walks
+    return agenda.request.known_runs is not None and walks.within is None and walks.beyond is None
+
+
 def _has_unfinished_walks(agenda: Agenda) -> bool:
     """Return whether the walks have spent their share of the user's time limit, and the searches have left some."""
     return _may_walk(agenda) and not agenda.walks.has_finished
@@ -244,6 +250,7 @@ REFUTATION: Plan = (
     Round(_select_first_costly_cluster, (*QUICK_STAGES, EARLY_FLOODING, EARLY_LIVENESS)),
     WALKS,
     LARGE_TIMELY_RUNS,
+    SpecStage("stored violations", walks.repeat_known_runs, _lacks_known_run),
     SpecStage("shorter run", walks.shorten_run, lambda agenda: agenda.walks.within is not None),
     Round(_select_small_clusters, (*QUICK_STAGES, RECOVERY_PROOF, SAMPLED_RECOVERY), is_parallel=True),
     SpecStage("livelock or deadlock", timely.accept_stall, _has_unclassified_stall),

@@ -23,6 +23,7 @@ from oneleader.modelcheck.search.schedule.record import Entry, Record
 from oneleader.modelcheck.search.schedule.resume import ExplorationCheckpoint
 from oneleader.modelcheck.search.verdict import Exploration, Verdict
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Check, Property, Protocol
 
@@ -49,6 +50,7 @@ class Request:
         is_strict: Whether a stall or a violation beyond the bounds decides the command.
         prover: What may replace the long safety searches.
         evidence: What the command already knows.
+        known_runs: Yields the violations that earlier commands have found, or is None if there are none to consider.
         needs_coverage: Whether a vacuous check ends the work. Flooding and proofs then need further witnesses.
         on_size: Receives the results of one size and its bounds, once they hold or only await liveness checks.
         on_beyond: Receives a violation beyond the bounds at once, unless the request is strict.
@@ -68,6 +70,7 @@ class Request:
     is_strict: bool = True
     prover: SafetyProver | None = None
     evidence: Sequence[Evidence] = ()
+    known_runs: Callable[[], Iterable[Trace]] | None = None
     needs_coverage: bool = False
     on_remark: RemarkCallback = ignore
     on_size: Callable[[Sequence[Exploration]], None] = ignore

@@ -1,4 +1,4 @@
-"""`check` replays the last counterexample of a file first, which never changes its result."""
+"""`check` replays the last counterexample of a file first, and fails if that still violates the spec."""
 
 from __future__ import annotations
 
@@ -59,6 +59,15 @@ def test_result_does_not_depend_on_the_last_counterexample(tmp_path: Path) -> No
     assert (narrow.returncode, len(list_notes(narrow))) == (HOLDS, 2)  # The second one contradicts the verdict.
     assert list_notes(narrow)[1].startswith("oneleader: warning")
     assert list_notes(check(tmp_path, BROKEN)) == list_notes(second)
+
+
+def test_edit_that_leaves_a_violation_beyond_the_bounds_fails_until_it_is_fixed(tmp_path: Path) -> None:
+    late = "protocol late\nprocess node:\n    count: nat = 0\naction add: count := count + 1\n"
+    late += "safety low: count != 9\ncheck quick: 1 node, count <= 1\n"
+    assert check(tmp_path, late).returncode == HOLDS
+    assert check(tmp_path, late, "--within", "1 node, count <= 9").returncode == VIOLATED
+    assert check(tmp_path, late.replace("!= 9", "!= 8")).returncode == VIOLATED
+    assert check(tmp_path, late.replace("count + 1", "min(count + 1, 5)")).returncode == HOLDS
 
 
 def test_only_the_same_file_is_replayed_and_only_with_reuse(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -47,6 +47,27 @@ def take_walks(agenda: Agenda, options: Options) -> tuple[()]:
     return ()
 
 
+def repeat_known_runs(agenda: Agenda, options: Options) -> tuple[()]:
+    """Treat the first stored violation that the request allows like a finding of the walks or the timely runs."""
+    from oneleader.modelcheck.search.random_runs.known_runs import repeat_known_run  # Few requests need it.
+
+    request, walks = agenda.request, agenda.walks
+    assert request.known_runs is not None
+    models = [entry.model for entry in agenda.record.entries]
+    repeated = (repeat_known_run(request.protocol, trace, models, options) for trace in request.known_runs())
+    if (found := next(filter(None, repeated), None)) is None:
+        return ()
+    assert found.trace.violation is not None
+    request.on_remark(f"the run that violates {found.property_name} comes from an earlier command")
+    if not found.trace.violation.is_stall:
+        agenda.note_violation(found)
+    elif not any(stall.trace.violation and not stall.trace.violation.excuses for stall in walks.stalls):
+        walks.stalls.append(found)
+        walks.ends_at_stall = True
+        request.on_stall(found)
+    return ()
+
+
 def describe_findings(agenda: Agenda, *, is_timely: bool = False) -> str:
     """Return what the walks, or else the timely runs, have found so far, for the log."""
     walks = agenda.walks
