@@ -17,7 +17,7 @@ from tests.properties.engines_support import drawn, lengths, referred
 from tests.properties.protocols import Explored, models
 from tests.support.profiles import examples
 
-pytestmark = pytest.mark.usefixtures("quickly_compiled")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("quickly_compiled")]
 
 
 @needs_compiler

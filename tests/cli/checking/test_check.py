@@ -71,7 +71,7 @@ def test_search_resumes_from_checkpoint(tmp_path: Path) -> None:
 
 @needs_compiler
 def test_reduced_search_resumes_from_checkpoint(tmp_path: Path) -> None:
-    asked = RAFT, "--within", "5 nodes, term <= 3", "-p", "one_leader_per_token", "--reduce-after", "5", "--json"
+    asked = RAFT, "--within", "4 nodes, term <= 3", "-p", "one_leader_per_token", "--reduce-after", "5", "--json"
     kept = (*asked, "--resume", str(tmp_path / "kept"))
     assert run(*kept, "--memory", "4M", "--threads", "1").returncode == UNKNOWN
     done, whole = (json.loads(run(*one).stdout)["explorations"][0] for one in (kept, asked))

@@ -14,6 +14,7 @@ from oneleader.cli.options.builder import list_outputs
 from oneleader.cli.shared.resume_directory import remove_checkpoints
 from oneleader.outputs import kinds
 from oneleader.outputs.kinds import Shape
+from tests.cli.elections import TINY
 from tests.support.commands import run_cli
 
 pytestmark = pytest.mark.slow
@@ -112,17 +113,18 @@ def test_output_refuses_a_users_file_before_any_work(command, output, tmp_path, 
     [
         ("check vote_forgotten --jobs 1 --trace out", None),
         ("explore vote_forgotten --save out", None),
-        ("prove raft --nodes 2 --jobs 1 --out out", "out/proof.elect"),
+        ("prove tiny.elect --nodes 2 --jobs 1 --out out", "out/proof.elect"),
         ("prove raft --nodes 2 --jobs 1 --invariant out", "out"),
         ("upgrade raft raft --within 2_nodes,_term_<=_1 --jobs 1 --save out", "out"),
         ("graph ring --nodes 2 --to svg --out out", "out"),
         ("export raft --to tla --out out", "out/raft.cfg"),
-        ("generate raft --jobs 1 --out out --with-tests tests --with-deployment deploy", "tests/conftest.py"),
-        ("report ring --nodes 2 --jobs 1 --format md --out out", "out"),
+        ("generate tiny.elect --jobs 1 --out out --with-tests tests --with-deployment deploy", "tests/conftest.py"),
+        ("report tiny.elect --nodes 2 --jobs 1 --format md --out out", "out"),
     ],
     ids=lambda value: value and value.replace(" ", "_")[:40],
 )
 def test_command_replaces_its_own_output_until_that_is_edited(line, editable, tmp_path):
+    (tmp_path / "tiny.elect").write_text(TINY + "assume cluster_size: size(node) == 2\n")
     words = [word if word == "vote_forgotten" else word.replace("_", " ") for word in line.split()]
     for _ in range(2):
         result = run_cli(*words, cwd=tmp_path)

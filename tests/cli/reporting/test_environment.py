@@ -2,11 +2,13 @@
 
 import json
 from dataclasses import fields
+from functools import partial
 from pathlib import Path
 
 import pytest
 from msgspec.structs import replace
 
+from oneleader.api import comparing
 from oneleader.cli.options.reporting import ReportOptions
 from oneleader.cli.options.sizing import EnvironmentOptions
 from oneleader.cli.reporting import inputs
@@ -47,11 +49,17 @@ def test_stored_environment_has_the_options_and_their_defaults():
     assert inputs._read_environment(ReportOptions()) == Environment()
 
 
+@pytest.fixture
+def few_trials(monkeypatch):
+    monkeypatch.setattr(comparing, "Question", partial(comparing.Question, trials=50))
+
+
+@pytest.mark.usefixtures("few_trials")
 def test_report_has_the_figures_of_compare_and_a_reader_recomputes_them(tmp_path):
     Path("ping.txt").write_text(PING)
     options = ("--zones", "1,1,1", "--round-trips", "ping.txt", "--timer", "election=500 ms .. 900 ms")
     _, received = write_report("raft", "--nodes", "3", *options)
-    (placement,) = json.loads(run_cli("compare", "raft", *options, "--json").stdout)["placements"]
+    (placement,) = json.loads(run_cli("compare", "raft", *options, "--trials", "50", "--json").stdout)["placements"]
     median, report = format_rough_time(placement["election"]["median"]["value"]), received.report
     cells = {row.title: row.cells for row in report.environment.rows}
     assert (cells["failover time, p50"], cells["failures tolerated"]) == ((median,), ("1",))

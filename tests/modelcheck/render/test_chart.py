@@ -11,6 +11,8 @@ from oneleader.modelcheck.traces.trace import Trace
 from tests.golden import assert_golden
 from tests.modelcheck.behaviours import forgetful_trace, locks_trace, split_trace, witness_trace
 
+pytestmark = pytest.mark.slow
+
 GOLDEN = Path(__file__).parent / "golden"
 
 

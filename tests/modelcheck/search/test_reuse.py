@@ -353,7 +353,7 @@ def test_scenario_with_other_inputs_is_searched(scenarios):
 
 
 def test_report_reuses_the_scenarios_of_compare_but_its_verification_reuses_nothing(searches, scenarios, tmp_path):
-    (spec := tmp_path / "vote.elect").write_text(ELECTION)
+    (spec := tmp_path / "vote.elect").write_text(ELECTION + "assume cluster_size: size(node) == 3\n")
     run_cli("compare", str(spec), "--trials", "10", cwd=tmp_path)
     # Worker processes search the scenarios of `compare`, so only the store shows them.
     assert any((tmp_path / SCENARIOS.name).iterdir())

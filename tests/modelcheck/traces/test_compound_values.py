@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import pytest
+
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
 from oneleader.modelcheck.traces.describe import describe_trace_step, start_scene
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
+
+pytestmark = pytest.mark.slow
 
 TEXT = """protocol p
 type ballot = (round: nat, owner: node?)

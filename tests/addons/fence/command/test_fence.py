@@ -23,6 +23,8 @@ from tests.paths import ROOT
 from tests.runtime.transport.certificates import authority
 from tests.support.commands import cli_command
 
+pytestmark = pytest.mark.slow
+
 
 class Orders(BaseHTTPRequestHandler):
     """A service that knows nothing of tokens."""
