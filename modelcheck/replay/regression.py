@@ -25,7 +25,13 @@ from oneleader.modelcheck.replay.event_models import (
     require_initial_start,
 )
 from oneleader.modelcheck.replay.events import Event, list_prerequisites, match_event, may_be_queued_later, read_events
-from oneleader.modelcheck.replay.run import UnconfirmedViolationError, add_aftermath, is_about_the_future, replay
+from oneleader.modelcheck.replay.run import (
+    UnconfirmedViolationError,
+    add_aftermath,
+    find_excluded_fault,
+    is_about_the_future,
+    replay,
+)
 from oneleader.modelcheck.replay.trace_file import (
     decode_trace,
     list_constants,
@@ -279,6 +285,8 @@ class _EventSearch:
         loop, calm, settled = (None if position is None else path.lengths[position] for position in positions)
         marked = replace(trace, loop=None if loop == len(trace) else loop, calm=calm, settled=settled)
         claim = next(claim for claim in trace.model.protocol.properties if claim.name == self.name)
+        if fault := find_excluded_fault(trace, claim):
+            return Regression(ReplayAnswer.PASSES, f"{claim.name} now assumes no {fault}", trace)
         stall = read_stall(self.file, trace.model)
         try:
             if stall is not None:

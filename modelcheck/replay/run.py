@@ -22,7 +22,7 @@ from oneleader.modelcheck.traces.explain import explain, explain_failure, explai
 from oneleader.modelcheck.traces.state_diff import describe_changes
 from oneleader.modelcheck.traces.step_text import describe_packet, describe_step
 from oneleader.modelcheck.traces.trace import LastingFaults, Trace, Violation, offer_own_arguments
-from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind, Protocol
+from oneleader.spec.protocol import LIVENESS_KINDS, Property, PropertyKind, Protocol
 
 MAX_LISTED_STEPS = 30
 """The maximum number of enabled steps listed in an error message."""
@@ -187,6 +187,11 @@ _FIELD_MISMATCHES = {
 
 def find_differing_assumptions(model: Model, protocol: Protocol) -> Iterator[str]:
     """Yield the trace's assumptions that the spec does not make: more faults, or different clocks or fairness."""
+    if model.spared:  # A `stays` derives its network, its clocks and its faults from the spec.
+        from oneleader.modelcheck.liveness.models.stays_model import list_stays_faults
+
+        faults = list_stays_faults(replace(model, faults=protocol.faults), model.protocol.properties[0])
+        protocol = replace(protocol, network=model.network, timing=model.protocol.timing, faults=faults)
     trace_network, spec_network = model.network, protocol.network
     if any(
         getattr(trace_network, name) > getattr(spec_network, name) for name in ("loss", "duplication", "reordering")
@@ -235,6 +240,12 @@ def is_about_the_future(model: Model, name: str) -> bool:
     return any(claim.name == name and claim.kind in LIVENESS_KINDS for claim in model.protocol.properties)
 
 
+def find_excluded_fault(trace: Trace, claim: Property) -> str | None:
+    """Return a fault among the steps of a run that the property's `without` excludes."""
+    excluded = {kind.value for kind in claim.without}
+    return next((item.step.kind.value for item in trace.steps if item.step.kind.value in excluded), None)
+
+
 def explain_violation(trace: Trace, name: str, stall: LastingFaults | None = None) -> Violation:
     """Explain how a trace violates the property `name`, or ends in its `stall`. Raises ReplayError if it does not."""
     if is_about_the_future(trace.model, name):
@@ -243,6 +254,8 @@ def explain_violation(trace: Trace, name: str, stall: LastingFaults | None = Non
         from oneleader.modelcheck.liveness.timely.last_state import confirm_stall
 
         claim = next(claim for claim in trace.model.protocol.properties if claim.name == name)
+        if fault := find_excluded_fault(trace, claim):
+            raise ReplayError(len(trace), f"`{name}` assumes no {fault}, but the trace has that fault")
         try:
             if stall is not None:
                 return confirm_stall(trace, claim, stall)

@@ -152,7 +152,7 @@ def _iter_other_runs(
 ) -> Iterator[tuple[Trace, str]]:
     """Yield a violation that a command has stored, or that walks find with a deployed size, each with its command."""
     if (trace := load_violation(plan.protocol, [None], run.without_deadline(), with_liveness=True)) is not None:
-        yield trace, f"oneleader check {quote_path(spec)}"
+        yield trace, f"oneleader prove {quote_path(spec)}"
     for sizes in deployed:
         try:
             found = find_walk_violation(plan.protocol, plan.checks, WalkScope((sizes,)), plan.options.with_run(run))

@@ -87,7 +87,7 @@ def build_stays_model(model: Model, claim: Property, spared: tuple[Name, ...], *
     assert claim.within is not None
     # A free timer could fire in any state, and so hide the steady states in which it is always reset in time.
     timing = replace(written.timing or Timing(claim.within), tick=claim.within, delay=claim.within, free=())
-    faults = _list_faults(model, claim)
+    faults = list_stays_faults(model, claim)
     protocol = replace(
         written,
         timing=timing,
@@ -107,7 +107,7 @@ def build_stays_model(model: Model, claim: Property, spared: tuple[Name, ...], *
     )
 
 
-def _list_faults(model: Model, claim: Property) -> tuple[Fault, ...]:
+def list_stays_faults(model: Model, claim: Property) -> tuple[Fault, ...]:
     """Return the faults of a `stays`. Unless lost messages stand for the downtime of a restart, it becomes a crash.
 
     There are two crashes then if the model has one for other types of process.

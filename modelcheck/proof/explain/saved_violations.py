@@ -11,10 +11,16 @@ from typing import TYPE_CHECKING
 
 from oneleader.modelcheck.base.earlier_runs import Store, may_reuse
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof.explain.earlier_versions import (
+    keep_uncovered_run,
+    load_uncovered_runs,
+    replay_uncovered_runs,
+)
 from oneleader.modelcheck.search.reuse import recall, remember
 from oneleader.modelcheck.semantics.pace import Pace
+from oneleader.modelcheck.semantics.properties import list_checked_properties
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.spec.protocol import LIVENESS_KINDS, Fault, Protocol
+from oneleader.spec.protocol import LIVENESS_KINDS, Fault, Network, Protocol
 
 if TYPE_CHECKING:
     from oneleader.modelcheck.replay.trace_file import SavedTrace
@@ -63,7 +69,8 @@ def _read_violation(text: str, protocol: Protocol, *, with_liveness: bool) -> Sa
     if not saved.is_violation:
         raise InvalidViolationError("the run names no violated property")
     has_own_faults = all(any(_is_within(fault, own) for own in protocol.faults) for fault in model.faults)
-    if model.network != protocol.network or model.protocol.timing != protocol.timing or not has_own_faults:
+    is_alike = model.network == protocol.network and model.protocol.timing == protocol.timing and has_own_faults
+    if not is_alike and not model.spared:  # The model of a `stays` is derived from the spec.
         raise InvalidViolationError("the run assumes another network, other faults or another timing than the spec")
     if is_about_the_future(model, saved.shows) and any(find_differing_assumptions(model, protocol)):
         raise InvalidViolationError("the run makes other assumptions than the spec")
@@ -73,15 +80,41 @@ def _read_violation(text: str, protocol: Protocol, *, with_liveness: bool) -> Sa
 def save_violation(protocol: Protocol, trace: Trace, run: RunContext) -> None:
     """Store a run for later commands, if it has the spec's own assumptions, delays and timers."""
     is_liveness = is_liveness_violation(trace)
-    if may_reuse(run) and not (is_liveness and trace.model.pace != Pace()):
-        with suppress(InvalidViolationError):
-            _read_violation(text := write_violation(trace), protocol, with_liveness=is_liveness)
-            known = recall(protocol, run, store=VIOLATIONS) or {}
-            remember(protocol, {**known, (is_liveness, trace.model.sizes): text}, run, store=VIOLATIONS)
+    if not may_reuse(run) or (is_liveness and trace.model.pace != Pace()):
+        return
+    if not is_liveness and trace.model.network != protocol.network:
+        trace = _move_to_network(trace, protocol.network) or trace
+    with suppress(InvalidViolationError):
+        saved = _read_violation(text := write_violation(trace), protocol, with_liveness=is_liveness)
+        key = is_liveness, saved.model.sizes, saved.shows
+        remember(protocol, {**_recall_all(protocol, run), key: text}, run, store=VIOLATIONS)
+        keep_uncovered_run(protocol, saved.model, saved.shows, text)
 
 
-def has_violations(protocol: Protocol, run: RunContext) -> bool:
-    return recall(protocol, run, store=VIOLATIONS) is not None
+def _move_to_network(trace: Trace, network: Network) -> Trace | None:
+    from oneleader.modelcheck.search.random_runs.walks import repeat_violation
+
+    model, name = replace(trace.model, network=network), trace.violation and trace.violation.property
+    checked = next((item for item in list_checked_properties(model) if item.name == name), None)
+    if checked is None or model.protocol.timed:  # The clocks depend on the network.
+        return None
+    return repeat_violation([item.step for item in trace.steps], checked, model)
+
+
+def may_have_violations(protocol: Protocol, run: RunContext) -> bool:
+    """Return whether a run is stored for the spec, or for an earlier version of its file. This replays nothing."""
+    return may_reuse(run) and bool(_recall_all(protocol, run) or load_uncovered_runs(protocol))
+
+
+def inherit_violations(protocol: Protocol, run: RunContext) -> None:
+    """Store the counterexamples of the file's earlier versions that the spec still has."""
+    if may_reuse(run):
+        for trace in replay_uncovered_runs(protocol, _recall_all(protocol, run).values()):
+            save_violation(protocol, trace, run)
+
+
+def _recall_all(protocol: Protocol, run: RunContext) -> dict[tuple[bool, tuple[int, ...], str], str]:
+    return recall(protocol, run, store=VIOLATIONS) or {}
 
 
 def load_violation(
@@ -92,27 +125,25 @@ def load_violation(
     with_liveness: bool = False,
     has_other_timers: bool = False,
 ) -> Trace | None:
-    """Return the first result of `iter_violations`, or None."""
-    traces = iter_violations(protocol, sizes, run, with_liveness=with_liveness, has_other_timers=has_other_timers)
-    return next(traces, None)
+    """Return the first result of `iter_violations`. A stall says nothing about a cluster that `has_other_timers`."""
+    traces = iter_violations(protocol, sizes, run, with_liveness=with_liveness)
+    return next(
+        (item for item in traces if not (has_other_timers and item.violation and item.violation.is_stall)), None
+    )
 
 
 def iter_violations(
-    protocol: Protocol, sizes: Sequence[int | None], run: RunContext, *, with_liveness: bool, has_other_timers: bool
+    protocol: Protocol, sizes: Sequence[int | None], run: RunContext, *, with_liveness: bool
 ) -> Iterator[Trace]:
-    """Yield each stored violation with one of the sizes, after the reference semantics has replayed it.
-
-    Those of safety come first. A stall says nothing about a cluster that `has_other_timers`.
-    """
+    """Yield each stored violation with one of the sizes, safety first, once the reference semantics has replayed it."""
     from oneleader.modelcheck.proof.trusted.scope import expand_size  # It is slow to import.
 
-    for (is_liveness, counts), text in sorted((recall(protocol, run, store=VIOLATIONS) or {}).items()):
+    inherit_violations(protocol, run)
+    for (is_liveness, counts, _), text in sorted(_recall_all(protocol, run).items()):
         has_size = any(size is None or expand_size(protocol, size) == counts for size in sizes)
         if has_size and (with_liveness or not is_liveness):
             with suppress(InvalidViolationError):
-                trace = replay_violation(text, protocol, with_liveness=is_liveness)
-                if not (has_other_timers and trace.violation is not None and trace.violation.is_stall):
-                    yield trace
+                yield replay_violation(text, protocol, with_liveness=is_liveness)
 
 
 def is_liveness_violation(trace: Trace) -> bool:

@@ -115,7 +115,7 @@ class WalkViolation:
         )
         return Exploration(
             model=model,
-            engine="native" if outcome.violations else "python",
+            engine="native" if outcome.violations and can_walk(options) else "python",
             threads=options.limits.threads,
             symmetric=False,
             symmetry="off: not used by the default random walks",

@@ -240,6 +240,12 @@ LARGE_TIMELY_RUNS = replace(
     SMALL_TIMELY_RUNS, name="simulation of large clusters", attempt=timely.run_large_clusters, runs_ahead=True
 )
 WALKS = SpecStage("random walks", walks.take_walks, _may_walk, runs_ahead=True, describe=walks.describe_findings)
+KNOWN_RUNS = SpecStage(
+    "stored violations",
+    partial(walks.take_known_runs, is_last_resort=False),
+    _lacks_known_run,
+    describe=walks.describe_known_runs,
+)
 KNOWN_INVARIANTS = SpecStage("known invariants", proofs.try_stored_invariants, proofs.has_open_models, cpu_seconds=15)
 
 # The plans
@@ -250,7 +256,7 @@ REFUTATION: Plan = (
     Round(_select_first_costly_cluster, (*QUICK_STAGES, EARLY_FLOODING, EARLY_LIVENESS)),
     WALKS,
     LARGE_TIMELY_RUNS,
-    SpecStage("stored violations", walks.repeat_known_runs, _lacks_known_run),
+    KNOWN_RUNS,
     SpecStage("shorter run", walks.shorten_run, lambda agenda: agenda.walks.within is not None),
     Round(_select_small_clusters, (*QUICK_STAGES, RECOVERY_PROOF, SAMPLED_RECOVERY), is_parallel=True),
     SpecStage("livelock or deadlock", timely.accept_stall, _has_unclassified_stall),
@@ -282,6 +288,9 @@ COMPLETION: Plan = (
     *(
         replace(stage, name=f"remaining {stage.name}", applies=partial(_has_unfinished_simulation, is_small=is_small))
         for stage, is_small in ((SMALL_TIMELY_RUNS, True), (replace(LARGE_TIMELY_RUNS, runs_ahead=False), False))
+    ),
+    replace(
+        KNOWN_RUNS, name="remaining stored violations", attempt=partial(walks.take_known_runs, is_last_resort=True)
     ),
 )
 """The stages that decide every question that is still open."""

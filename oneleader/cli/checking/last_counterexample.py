@@ -1,6 +1,6 @@
 """Remember the last counterexample of a spec file, and say at the start of the next `check` whether it still fails.
 
-A run that still fails under the spec's own assumptions is stored as a violation of the edited spec, for every command.
+This only gives early news. The runs on which a verdict can depend are those of `saved_violations`.
 """
 
 from __future__ import annotations
@@ -18,7 +18,6 @@ from oneleader.cli.output.console import print_note
 from oneleader.modelcheck.base.earlier_runs import Store, is_reuse_enabled
 from oneleader.modelcheck.base.jobs import start_job
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
-from oneleader.modelcheck.proof.explain.saved_violations import save_violation
 from oneleader.modelcheck.render.layout import join_words
 from oneleader.modelcheck.render.report import describe_bounds
 from oneleader.modelcheck.search.models import describe_sizes
@@ -72,7 +71,7 @@ def announce_replay(saved: str, protocol: Protocol) -> str | None:
 
 
 def warn_of_missed_run(result: CheckResult, bounds: str) -> None:
-    """Keep the pass of a narrowed check from hiding that the last counterexample, with these bounds, still fails."""
+    """Keep a passing result from hiding that the last counterexample, which has these bounds, still fails."""
     if result.answer == Answer.HOLDS.value and result.beyond_bounds is None:
         print_note(
             "warning: the spec is still wrong, because this check does not cover the last counterexample. "
@@ -99,7 +98,6 @@ def _replay(saved: str, protocol: Protocol) -> tuple[str, str | None]:
     model = outcome.trace.model
     if model.pace.delays:
         return f"the last counterexample still fails if a round trip takes {model.pace.describe_round_trip()}", None
-    save_violation(protocol, outcome.trace, DEFAULT_RUN)
     return (
         f"the last counterexample still fails ({outcome.reason})",
         f"{describe_sizes(model)}, {describe_bounds(model)}",

@@ -3,7 +3,10 @@
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.proof.explain.saved_violations import VIOLATIONS
+from oneleader.cli.checking import last_counterexample
+from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.proof.explain.saved_violations import VIOLATIONS, may_have_violations
+from tests.cli.elections import TINY_BROKEN
 from tests.support.commands import HOLDS, VIOLATED, run_cli
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("reused_results", "quickly_compiled")]
@@ -15,18 +18,44 @@ QUICK = "check quick: 1 node, count <= 1\n"
 LATE = START + COUNT + "safety low: count != 9\nsafety other: not done\n" + QUICK
 DEEP = "1 node, count <= 9"
 LARGE = "4 nodes, count <= 1"
+FOUNDED = START + "    durable members: set of node = founders\n" + COUNT
+FOUNDED += "safety low: size(members) != 2 or size(node) != 4\n" + QUICK
+STAYS = """protocol known
+process node:
+    given id: distinct int 1..4
+    durable has_run: bool = false
+    leads: bool = true
+message back()
+faults: restart up to 1
+on start:
+    if has_run: broadcast back()
+    has_run := true
+on back() from peer:
+    leads := size(node) != 4
+stays keeps with a quorum within 10 ms: leads and forall n in node: id <= n.id
+check quick: 3 nodes
+"""
+RESTARTED = """protocol known
+process node:
+    durable runs: int 0..2 = 0
+    done: bool = false
+faults: restart
+fairness: weak action finish
+on start: runs := min(runs + 1, 2)
+action finish if runs < 2: done := true
+PROPERTY
+check quick: 1 node
+"""
 SPECS = {
     "safety": (LATE, DEEP),
     "runtime error": (LATE.replace("count + 1", "if count == 8 then count - 9 else count + 1"), DEEP),
     "constant": (LATE.replace("    done", "    given odd: bool\n    done").replace("!= 9", "!= 9 or not odd"), DEEP),
     "founders": (
-        START
-        + "    durable members: set of node = founders\n"
-        + COUNT
-        + "safety low: size(members) != 2 or size(node) != 4\n"
-        + QUICK,
+        FOUNDED.replace("check quick: 1 node", "check quick: 3 nodes, 2 founders"),
         "4 nodes, 2 founders, count <= 1",
     ),
+    "milder network": (LATE + "network: loss, duplication, reordering\n", f"{DEEP}, without duplication"),
+    "stays": (STAYS, "4 nodes"),
     "excluded fault": (
         LATE.replace("safety low:", "faults: restart\nsafety low without restart:"),
         DEEP,
@@ -46,6 +75,7 @@ def test_stored_violation_fails_a_check_and_names_a_line_that_covers_it(text, wi
     found = api.check(protocol, within=within).counterexample.trace
     result = api.check(protocol)
     assert (result.exit_status, result.counterexample.trace.violation.property) == (VIOLATED, found.violation.property)
+    assert not result.verdicts[-1].coverage.not_yet
     assert api.check(api.parse(f"{text}{result.walked.check_line}\n")).exit_status == VIOLATED
 
 
@@ -90,6 +120,83 @@ check quick: 1 node
     assert api.check(protocol, within="4 nodes").stalls
     assert api.check(protocol).exit_status == VIOLATED
     assert api.check(protocol, round_trips="5 ms").exit_status == HOLDS
+
+
+@pytest.mark.parametrize(
+    ("claim", "old", "new"),
+    [
+        ("safety low: runs < 2", "quick: 1 node", "quick: 1 node, without restart"),
+        ("leads_to ends: true ~> exists n in node: n.done", "quick: 1 node", "quick: 1 node, without restart"),
+        ("recovers ends: exists n in node: n.done", "ends:", "ends without restart:"),
+    ],
+)
+def test_edit_that_excludes_the_last_counterexample_passes(claim, old, new, tmp_path, monkeypatch):
+    monkeypatch.setattr(last_counterexample, "REPLAY_SECONDS", 600.0)
+    text = RESTARTED.replace("PROPERTY", claim)
+    for edited, status in ((text, VIOLATED), (text.replace(old, new), HOLDS)):
+        (tmp_path / "my.elect").write_text(edited)
+        result = run_cli("check", "my.elect", cwd=tmp_path)
+        assert result.returncode == status
+    assert ("still fails" in result.stderr) == old.startswith("quick")
+    assert not may_have_violations(api.parse(edited), DEFAULT_RUN)
+
+
+def test_run_with_founders_that_no_check_has_is_left_to_the_other_commands():
+    protocol = api.parse(FOUNDED)
+    assert api.check(protocol, within="4 nodes, 2 founders, count <= 1").exit_status == VIOLATED
+    assert api.check(protocol).exit_status == HOLDS
+
+
+def test_run_whose_bounds_are_too_high_for_a_search_fails_a_check():
+    protocol = api.parse("""protocol known
+process node:
+    a: nat = 0
+    b: nat = 0
+input put(x: nat, y: nat):
+    a := x
+    b := y
+safety low: a != 700 or b != 900
+check quick: 1 node, a <= 1, b <= 1
+""")
+    assert [api.check(protocol).exit_status, api.prove(protocol).exit_status] == [HOLDS, VIOLATED]
+    assert api.check(protocol).exit_status == VIOLATED
+
+
+def test_each_property_keeps_its_run():
+    protocol = api.parse(LATE.replace("other: not done", "other: count != 12"))
+    for name in ("low", "other"):
+        assert api.check(protocol, within="1 node, count <= 12", properties=[name]).exit_status == VIOLATED
+    assert api.check(protocol, properties=["low"]).exit_status == VIOLATED
+
+
+def test_stored_violation_of_stays_stops_generation(tmp_path):
+    (tmp_path / "my.elect").write_text(STAYS + "leader if leads and id == 1 with token 1\n")
+    assert run_cli("generate", "my.elect", "--out", "elector", cwd=tmp_path).returncode == HOLDS
+    assert run_cli("check", "my.elect", "--nodes", "4", cwd=tmp_path).returncode == VIOLATED
+    assert run_cli("generate", "my.elect", "--out", "elector", cwd=tmp_path).returncode == VIOLATED
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        ("generate", "--out", "elector"),
+        ("check",),
+        pytest.param(("compare", "--no-prove", "--trials", "2"), marks=pytest.mark.exhaustive),
+        pytest.param(("report", "--nodes", "2"), marks=pytest.mark.exhaustive),
+    ],
+)
+def test_uncovered_run_survives_edits_until_it_is_fixed(command, tmp_path):
+    def run(text, name, *options):
+        (tmp_path / "my.elect").write_text(text)
+        return run_cli(name, "my.elect", *options, cwd=tmp_path).returncode
+
+    late = TINY_BROKEN["beyond-the-bounds"].replace("round < 3", "round < 8")
+    assert run(late, "check", "--within", "2 nodes, round <= 8") == VIOLATED
+    assert run(late.replace(" if forall n in node: n <= self", ""), "check") == VIOLATED  # This is another bug.
+    assert run(late.replace("300 ms", "200 ms"), *command) == VIOLATED
+    assert run(late.replace("safety few", "safety renamed"), *command) == VIOLATED
+    assert run(late.replace("round + 1", "min(round + 1, 2)"), "check") == HOLDS
+    assert not may_have_violations(api.load(tmp_path / "my.elect"), DEFAULT_RUN)
 
 
 def test_no_run_is_too_long_to_store():

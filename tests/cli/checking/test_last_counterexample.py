@@ -1,4 +1,4 @@
-"""`check` replays the last counterexample of a file first, and fails if that still violates the spec."""
+"""`check` replays the last counterexample of a file first, and says whether it still fails."""
 
 from __future__ import annotations
 

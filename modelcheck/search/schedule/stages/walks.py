@@ -47,15 +47,19 @@ def take_walks(agenda: Agenda, options: Options) -> tuple[()]:
     return ()
 
 
-def repeat_known_runs(agenda: Agenda, options: Options) -> tuple[()]:
-    """Treat the first stored violation that the request allows like a finding of the walks or the timely runs."""
-    from oneleader.modelcheck.search.random_runs.known_runs import repeat_known_run  # Few requests need it.
+def take_known_runs(agenda: Agenda, options: Options, *, is_last_resort: bool) -> tuple[()]:
+    """Treat the first stored violation that the request allows like a finding of the walks or the timely runs.
+
+    A run that cannot move to other bounds, such as a cycle, is the last resort, because a search may find its own.
+    """
+    from oneleader.modelcheck.search.random_runs import known_runs  # Few requests need it.
 
     request, walks = agenda.request, agenda.walks
     assert request.known_runs is not None
-    models = [entry.model for entry in agenda.record.entries]
-    repeated = (repeat_known_run(request.protocol, trace, models, options) for trace in request.known_runs())
-    if (found := next(filter(None, repeated), None)) is None:
+    take = known_runs.accept_known_run if is_last_resort else known_runs.repeat_known_run
+    checks = request.protocol.checks or request.checks
+    taken = (take(request.protocol, checks, trace, options) for trace in request.known_runs())
+    if (found := next(filter(None, taken), None)) is None:
         return ()
     assert found.trace.violation is not None
     request.on_remark(f"the run that violates {found.property_name} comes from an earlier command")
@@ -66,6 +70,11 @@ def repeat_known_runs(agenda: Agenda, options: Options) -> tuple[()]:
         walks.ends_at_stall = True
         request.on_stall(found)
     return ()
+
+
+def describe_known_runs(agenda: Agenda) -> str:
+    walks = agenda.walks
+    return "violated" if walks.within or walks.beyond or walks.ends_at_stall else "nothing found"
 
 
 def describe_findings(agenda: Agenda, *, is_timely: bool = False) -> str:
