@@ -213,7 +213,7 @@ def test_interrupt_while_a_violation_is_stored_keeps_the_verdict(monkeypatch):
     def interrupt(*_):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("oneleader.modelcheck.proof.explain.saved_violations.save_violation", interrupt)
+    monkeypatch.setattr("oneleader.api.checking.save_violation", interrupt)
     assert run_on(LATE_BUG, "check", "--within", "3 nodes, term <= 2").returncode == 1
 
 
