@@ -6,7 +6,7 @@ is therefore a real run of the spec. A run no longer fails only if the search is
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from enum import Enum
 from typing import NamedTuple
@@ -83,7 +83,7 @@ class Regression:
     """If a line of a scenario cannot be played, the steps that are possible instead."""
 
 
-def replay_events(text: str, protocol: Protocol) -> Regression:
+def replay_events(text: str, protocol: Protocol, check_stop: Callable[[], None] = lambda: None) -> Regression:
     """Replay the events in the contents of a trace file.
 
     Raises:
@@ -96,7 +96,7 @@ def replay_events(text: str, protocol: Protocol) -> Regression:
         is_about_liveness = any(mark is not None for mark in (file.loop_from, file.calm_after, file.at_rest))
         if is_about_liveness or (file.shows is not None and file.shows.result != "witnessed"):
             raise TraceError("the trace is damaged: `shows` names no violated property; save the run again")
-        result = _search_events(file, protocol, "")
+        result = _search_events(file, protocol, "", check_stop)
         if result.answer is ReplayAnswer.FAILS:
             return replace(result, answer=ReplayAnswer.VIOLATED)
         # This run never failed, so an event that cannot happen is no sign of a fix.
@@ -110,10 +110,10 @@ def replay_events(text: str, protocol: Protocol) -> Regression:
             if isinstance(error.cause, RefutedCounterexampleError):
                 return Regression(ReplayAnswer.PASSES, str(error.cause), error.trace)
             return Regression(ReplayAnswer.UNKNOWN, error.reason, error.trace)
-    return _search_events(file, protocol, file.shows.property)
+    return _search_events(file, protocol, file.shows.property, check_stop)
 
 
-def _search_events(file: File, protocol: Protocol, name: str) -> Regression:
+def _search_events(file: File, protocol: Protocol, name: str, check_stop: Callable[[], None]) -> Regression:
     """Follow every reading of the events. `name` is the property that the saved run violated, if any."""
     model = build_event_model(file, protocol)
     events = read_events(file, model)
@@ -122,7 +122,7 @@ def _search_events(file: File, protocol: Protocol, name: str) -> Regression:
         raise TraceError(f"the spec has no property `{name}` that this run could violate")
     if not name:  # A property applies up to the first fault that it excludes.
         checked = list_applicable_properties(model, ())
-    search = _EventSearch(file, protocol, name, events, sorted(checked, key=lambda item: item.name != name))
+    search = _EventSearch(file, protocol, name, events, sorted(checked, key=lambda item: item.name != name), check_stop)
     # If the spec now rules out the recorded constants, the same events may fail with others.
     for fixed in dict.fromkeys((read_constants(file, model), ())):
         if (result := search.decide(model, iter_assignments(model, fixed))) is not None:
@@ -193,6 +193,7 @@ class _EventSearch:
     name: str
     events: tuple[Event, ...]
     checked: list[CheckedProperty]
+    check_stop: Callable[[], None]
     visits: int = 0
 
     @property
@@ -247,6 +248,7 @@ class _EventSearch:
             if key in seen:
                 continue
             seen.add(key)
+            self.check_stop()
             self.visits += 1
             if self.is_over_budget:
                 yield Regression(ReplayAnswer.UNKNOWN, "", Trace(model, start, path.steps[: len(self.events)]))

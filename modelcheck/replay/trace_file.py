@@ -39,6 +39,7 @@ from oneleader.modelcheck.semantics.model import (
     StepKind,
 )
 from oneleader.modelcheck.semantics.pace import Pace
+from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.modelcheck.traces.trace import LastingFaults
 from oneleader.spec import protocol as ir
 from oneleader.spec.analysis.founders import assign_founders, find_founder_variables
@@ -330,9 +331,14 @@ def _build_stays_model(file: File, rest: RestPart, protocol: Protocol) -> Model:
     base_model = _build_model(msgspec.structs.replace(file, timed=timing), protocol)
     constants = dict(pick_given_values(protocol, base_model.sizes)) | dict(read_constants(file, base_model))
     base_model = replace(base_model, given=tuple(constants.items()))  # The quorums depend on the initial state.
+    if (failure := take_initial_step(base_model).failure) is not None:
+        raise TraceError(f"the initialization of the spec fails: {failure.reason}")
     for spared in iter_protected_quorums(base_model, claim):
         if [str(name) for name in spared] == rest.heard:
-            return build_stays_model(base_model, claim, spared, history=True)
+            try:
+                return build_stays_model(base_model, claim, spared, history=True)
+            except SpecError as error:
+                raise TraceError(f"`at_rest`: {error}") from None
     raise TraceError(
         f"`at_rest`: expected a process and a minimal quorum with it, not {', '.join(rest.heard) or 'an empty list'}"
     )

@@ -7,19 +7,26 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress
+from dataclasses import asdict
 from pathlib import Path
+from typing import Any
 
 from oneleader.modelcheck.base.earlier_runs import Store
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.parsing.parser import read_spec_text
+from oneleader.spec.protocol import LIVENESS_KINDS, Check, Protocol, Row
+from oneleader.spec.source import TextDecodeError
 
-RUNS = Store("uncovered-runs", max_entries=100, max_entry_bytes=sys.maxsize)
+RUNS = Store("uncovered-runs-1", max_entries=100, max_entry_bytes=sys.maxsize)
+"""Its entries outlive an upgrade of Oneleader, so its name has the number of their format."""
 MAX_RUNS = 5
 """The runs of one file. Each edit replays them all."""
+LIVENESS_KEYS = ("shows", "loop_from", "calm_after", "at_rest", "stall")
 
 
 def load_uncovered_runs(protocol: Protocol) -> dict[str, str]:
@@ -30,45 +37,90 @@ def load_uncovered_runs(protocol: Protocol) -> dict[str, str]:
 
 
 def keep_uncovered_run(protocol: Protocol, model: Model, name: str, text: str) -> None:
-    """Keep a violation of the property `name`, unless a check has the size and the bounds of its model."""
-    limits = model.caps.stated
-    if not any(
-        model.sizes in row.sizes and all(limits.get((item.kind, item.variable), 0) <= item.limit for item in row.bounds)
-        for check in protocol.checks
-        for row in check.rows
-    ):
+    """Keep a violation of the property `name`, unless a check contains its model."""
+    if not any(_covers(protocol, row, model) for check in protocol.checks for row in check.rows):
         _save(protocol, {**load_uncovered_runs(protocol), f"{name} {model.sizes}": text})
 
 
-def replay_uncovered_runs(protocol: Protocol, current: Collection[str]) -> Iterator[Trace]:
-    """Yield the kept runs that still fail, except the `current` ones. The caller must keep their new form."""
-    for text in load_uncovered_runs(protocol).values():
-        if text not in current:
-            if (trace := _replay(text, protocol)) is not None:
-                yield trace
-            if trace is None or protocol.source.sha256 not in text:
-                _save(protocol, {key: other for key, other in load_uncovered_runs(protocol).items() if other != text})
-
-
-def _replay(text: str, protocol: Protocol) -> Trace | None:
-    """Return a violation with the events of a trace file, unless every check excludes a fault of its model."""
-    # These modules are slow to import, and few files have such a run.
-    from oneleader.modelcheck.replay.regression import ReplayAnswer, replay_events
-    from oneleader.modelcheck.replay.run import ReplayError
-    from oneleader.modelcheck.replay.trace_writer import VERSION, TraceError
+def _covers(protocol: Protocol, row: Row, model: Model) -> bool:
+    from oneleader.modelcheck.search.models import DEFAULT_CHANNEL
     from oneleader.modelcheck.search.random_runs.known_runs import find_allowing_row
 
-    content = json.loads(text)
-    if content["shows"]["property"] not in property_names(protocol):
-        # The edit has dropped the property, but the same events may violate another one.
-        marks = dict.fromkeys(("shows", "loop_from", "calm_after", "at_rest", "stall"))
-        text = json.dumps(content | marks | {"version": VERSION})
-    with suppress(TraceError, ReplayError):
-        outcome = replay_events(text, protocol)
-        is_allowed = not protocol.checks or find_allowing_row(protocol, protocol.checks, outcome.trace.model)
-        if is_allowed and outcome.answer in (ReplayAnswer.FAILS, ReplayAnswer.VIOLATED):
-            return outcome.trace
-    return None
+    limits = model.caps.stated
+    return (
+        model.sizes in row.sizes
+        and all(limits.get((item.kind, item.variable), 0) <= item.limit for item in row.bounds)
+        and (model.network.is_growing_set or model.channel <= (row.channel or DEFAULT_CHANNEL))
+        and find_allowing_row(protocol, [Check("", (row,))], model) is not None
+    )
+
+
+def replay_uncovered_runs(
+    protocol: Protocol, current: Collection[str], check_stop: Callable[[], None]
+) -> Iterator[Trace]:
+    """Yield the kept runs that still fail, except the `current` ones, so that the caller stores their new form.
+
+    A run that does not fit the spec stays, because the next edit may restore a name. Raises like `check_stop`.
+    """
+    runs = [text for text in load_uncovered_runs(protocol).values() if text not in current]
+    for text in runs if runs and _is_text_of_file(protocol) else ():
+        fits, trace = _replay(text, protocol, check_stop)
+        if trace is not None:
+            yield trace
+        kept = load_uncovered_runs(protocol)
+        is_replaced = any(other != text and protocol.source.sha256 in other for other in kept.values())
+        if fits and (trace is None or is_replaced):
+            _save(protocol, {label: other for label, other in kept.items() if other != text})
+
+
+def _replay(text: str, protocol: Protocol, check_stop: Callable[[], None]) -> tuple[bool, Trace | None]:
+    """Return whether the events of a trace file fit the spec, and a violation that they lead to."""
+    # These modules are slow to import, and few files have such a run.
+    from oneleader.modelcheck.replay.regression import ReplayAnswer, replay_events
+    from oneleader.modelcheck.replay.run import ReplayError, is_about_the_future
+    from oneleader.modelcheck.replay.trace_writer import TraceError
+    from oneleader.modelcheck.search.random_runs.known_runs import find_allowing_row
+
+    content, fits = _adopt_assumptions(json.loads(text), protocol), False
+    for reading in _iter_readings(content, protocol):
+        with suppress(TraceError, ReplayError, SpecError):
+            outcome, fits = replay_events(json.dumps(reading), protocol, check_stop), True
+            model, violation = outcome.trace.model, outcome.trace.violation
+            if violation is None or outcome.answer not in (ReplayAnswer.FAILS, ReplayAnswer.VIOLATED):
+                continue
+            # Leaving a fault out of the checks is the documented way to exclude such a run for a liveness property.
+            may_be_excluded = protocol.checks and is_about_the_future(model, violation.property)
+            if not may_be_excluded or find_allowing_row(protocol, protocol.checks, model):
+                return True, outcome.trace
+    return fits, None
+
+
+def _adopt_assumptions(content: dict[str, Any], protocol: Protocol) -> dict[str, Any]:
+    """Return a trace file with the edited spec's assumptions, apart from the faults that the run did not have."""
+    from oneleader.modelcheck.replay.trace_writer import fault_to_json
+
+    if content["spec"]["sha256"] == protocol.source.sha256 or content.get("at_rest"):  # A `stays` derives its own.
+        return content
+    had = {fault["fault"] for fault in content["faults"]}
+    return content | {
+        "network": {name: asdict(protocol.network)[name] for name in content["network"]},
+        "faults": [fault_to_json(fault) for fault in protocol.faults if fault.kind.value in had],
+        "timed": None if protocol.timing is None else str(protocol.timing),
+        "fairness": str(protocol.fairness or "") or None,
+    }
+
+
+def _iter_readings(content: dict[str, Any], protocol: Protocol) -> Iterator[dict[str, Any]]:
+    """Yield a trace file, or if an edit has renamed or dropped its property, one for each property that is left."""
+    from oneleader.modelcheck.replay.trace_writer import VERSION
+
+    if content["shows"]["property"] in property_names(protocol):
+        yield content
+        return
+    yield content | dict.fromkeys(LIVENESS_KEYS) | {"version": VERSION}
+    for claim in protocol.properties:
+        if claim.kind in LIVENESS_KINDS:
+            yield content | {"shows": content["shows"] | {"property": claim.name}}
 
 
 def _save(protocol: Protocol, runs: dict[str, str]) -> None:
@@ -79,3 +131,10 @@ def _save(protocol: Protocol, runs: dict[str, str]) -> None:
 def _identify_file(protocol: Protocol) -> str | None:
     path = Path(protocol.source.name)
     return str(path.resolve()) if path.is_file() else None
+
+
+def _is_text_of_file(protocol: Protocol) -> bool:
+    """Return whether the spec is the file that it names. A report, for example, omits the directory from the name."""
+    with suppress(OSError, SpecError, TextDecodeError):
+        return read_spec_text(Path(protocol.source.name)) == protocol.source.text
+    return False

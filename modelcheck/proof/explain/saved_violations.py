@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from oneleader.modelcheck.base.earlier_runs import Store, may_reuse
-from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.proof.explain.earlier_versions import (
     keep_uncovered_run,
     load_uncovered_runs,
@@ -109,8 +109,9 @@ def may_have_violations(protocol: Protocol, run: RunContext) -> bool:
 def inherit_violations(protocol: Protocol, run: RunContext) -> None:
     """Store the counterexamples of the file's earlier versions that the spec still has."""
     if may_reuse(run):
-        for trace in replay_uncovered_runs(protocol, _recall_all(protocol, run).values()):
-            save_violation(protocol, trace, run)
+        with suppress(OutOfTimeError):  # The runs stay for the next command, and this one has no time to pass the spec.
+            for trace in replay_uncovered_runs(protocol, _recall_all(protocol, run).values(), run.check):
+                save_violation(protocol, trace, run)
 
 
 def _recall_all(protocol: Protocol, run: RunContext) -> dict[tuple[bool, tuple[int, ...], str], str]:

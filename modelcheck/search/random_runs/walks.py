@@ -35,6 +35,7 @@ from oneleader.modelcheck.search.verdict import Answer, Exploration, Result
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.modelcheck.semantics.model import Model, Step
 from oneleader.modelcheck.semantics.properties import CheckedProperty, list_checked_properties
+from oneleader.modelcheck.traces.describe import describe_trace
 from oneleader.modelcheck.traces.explain import explain_violation
 from oneleader.modelcheck.traces.shrink import Shrinker, replay_to_hit
 from oneleader.modelcheck.traces.trace import Trace
@@ -107,7 +108,8 @@ class WalkViolation:
             answer, reason = decide_exploration(model, outcome, outcome.violations[0], self.trace, False, options.run)
         else:
             assert violation is not None
-            stall = f"{violation.property}: {violation.verdict.removeprefix(violation.property).strip()}"
+            verdict = violation.verdict or describe_trace(self.trace).ending.verdict
+            stall = f"{violation.property}: {verdict.removeprefix(violation.property).strip()}"
             answer, reason = add_liveness_answers(liveness, Answer.VIOLATED, stall, False)
         properties = (
             replace(entry, result=Result.VIOLATED) if violation and entry.name == violation.property else entry

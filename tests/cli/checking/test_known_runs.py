@@ -1,11 +1,13 @@
 """A plain check fails for a violation that an earlier command has found with another size or other bounds."""
 
+from pathlib import Path
+
 import pytest
 
 from oneleader import api
 from oneleader.cli.checking import last_counterexample
 from oneleader.modelcheck.base.run import DEFAULT_RUN
-from oneleader.modelcheck.proof.explain.saved_violations import VIOLATIONS, may_have_violations
+from oneleader.modelcheck.proof.explain.saved_violations import VIOLATIONS, load_violation, may_have_violations
 from tests.cli.elections import TINY_BROKEN
 from tests.support.commands import HOLDS, VIOLATED, run_cli
 
@@ -75,7 +77,7 @@ def test_stored_violation_fails_a_check_and_names_a_line_that_covers_it(text, wi
     found = api.check(protocol, within=within).counterexample.trace
     result = api.check(protocol)
     assert (result.exit_status, result.counterexample.trace.violation.property) == (VIOLATED, found.violation.property)
-    assert not result.verdicts[-1].coverage.not_yet
+    assert not result.verdicts[-1].coverage.not_yet and not result.reason.endswith(": ")
     assert api.check(api.parse(f"{text}{result.walked.check_line}\n")).exit_status == VIOLATED
 
 
@@ -197,6 +199,57 @@ def test_uncovered_run_survives_edits_until_it_is_fixed(command, tmp_path):
     assert run(late.replace("safety few", "safety renamed"), *command) == VIOLATED
     assert run(late.replace("round + 1", "min(round + 1, 2)"), "check") == HOLDS
     assert not may_have_violations(api.load(tmp_path / "my.elect"), DEFAULT_RUN)
+
+
+FOURTH = (
+    START + COUNT + "safety low: count != 2 or size(node) != 4\nnetwork: loss, duplication\nfaults: restart\n" + QUICK
+)
+SECOND_RUN = RESTARTED.replace("fairness: weak action finish\n", "").replace(
+    "PROPERTY", "safety low: runs < 2 or size(node) != 2"
+)
+TIMED = FOURTH.replace("network: loss, duplication", "timed: tick 1 s, delay 1 s\nnetwork: loss")
+UNRELATED = ("check quick", "safety unrelated: true\ncheck quick")
+STARTS = "assume three: size(node) == 3\non start:\n    assert size(node) == 3\n"
+EDITS = {
+    "fewer faults": (FOURTH, "4 nodes, count <= 2", ("restart", "restart up to 1"), True),
+    "other network": (SPECS["dead end"][0], LARGE, ("check quick", "network: loss\ncheck quick"), True),
+    "other timing": (TIMED, "4 nodes, count <= 2", ("delay 1 s", "delay 2 s"), True),
+    "size checked without the fault": (
+        SECOND_RUN + "check two: 2 nodes, without restart\n",
+        "2 nodes",
+        UNRELATED,
+        True,
+    ),
+    "fault in no check": (SECOND_RUN.replace("1 node", "1 node, without restart"), "2 nodes", UNRELATED, True),
+    "renamed recovers": (SPECS["dead end"][0], LARGE, ("recovers ends", "recovers finishes"), True),
+    "renamed stays": (STAYS, "4 nodes", ("stays keeps", "stays holds"), True),
+    "removed fault": (SECOND_RUN, "2 nodes", ("faults: restart\n", ""), False),
+    "size that cannot start": (STAYS, "4 nodes", ("on start:\n", STARTS), False),
+}
+
+
+def load_edit(path, text):
+    path.write_text(text)
+    return api.load(path)
+
+
+@pytest.mark.parametrize(("text", "within", "change", "still_fails"), EDITS.values(), ids=EDITS)
+def test_edited_file_inherits_a_run_if_and_only_if_it_still_fails(text, within, change, still_fails, tmp_path):
+    assert api.check(load_edit(tmp_path / "my.elect", text), within=within).exit_status == VIOLATED
+    assert change[0] in text
+    edited = load_edit(tmp_path / "my.elect", text.replace(*change))
+    assert (load_violation(edited, [None], DEFAULT_RUN, with_liveness=True) is not None) == still_fails
+
+
+def test_run_outlasts_another_file_of_that_name_a_renamed_step_and_a_time_limit(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    path = Path("my.elect")
+    assert api.check(load_edit(path, LATE), within=DEEP).exit_status == VIOLATED
+    fixed = LATE.replace("!= 9", "!= 99")
+    assert load_violation(api.parse(fixed, name="my.elect"), [None], DEFAULT_RUN) is None
+    assert load_violation(load_edit(path, LATE.replace("action add", "action bump")), [None], DEFAULT_RUN) is None
+    assert load_violation(load_edit(path, fixed), [None], DEFAULT_RUN.until(0.0)) is None
+    assert load_violation(load_edit(path, LATE.replace(*UNRELATED)), [None], DEFAULT_RUN) is not None
 
 
 def test_no_run_is_too_long_to_store():
