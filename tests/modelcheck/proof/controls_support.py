@@ -138,19 +138,33 @@ def assert_invariant_refuted(broken, proof):
         proved = {obligation.file.text for obligation in size.answers}
         files = render_obligation_files(make_setting(extended, size.size, part.assumptions), part.clauses, size.uses)
         scripts += [file.text for file in files if file.text not in proved]
-    assert is_any_refuted(scripts), "not refuted"
+    assert is_any_refuted(scripts) or is_any_refuted(list(chain(*map(_split_queries, scripts)))), "not refuted"
+
+
+def _split_queries(script):
+    """Return each query of a script on its own and without E-matching, because Z3 then finds more models."""
+    queries = (solvers.extract_query(script, index) for index in range(script.count(solvers.BEGIN)))
+    return [query.replace("(check-sat)", "(check-sat-using (using-params smt :ematching false))") for query in queries]
 
 
 @contextmanager
 def expect_refutation():
-    """Assert that Z3 decides every script in the block, and refutes one. Use this if the result hides the answers."""
-    solve, answers = solvers._solve, set()
+    """Assert that every query in the block is decided, and one is refuted. Use this if the result hides the answers.
+
+    A query that Z3 leaves open in its script must have a model on its own.
+    """
+    solve, answers, undecided = solvers._solve, set(), []
 
     def record(text, seconds, *others):
         output = solve(text, max(seconds, SECONDS), *others)
-        answers.update(line for line in output.splitlines() if line in solvers.ANSWERS)
+        for index, answer in enumerate(line for line in output.splitlines() if line in solvers.ANSWERS):
+            if answer == "unknown" and solvers.BEGIN in text:
+                undecided.append(_split_queries(text)[index])
+            else:
+                answers.add(answer)
         return output
 
     with patch.object(solvers, "_solve", record):
         yield
+    answers.update(solvers.z3_answer(query, SECONDS) for query in undecided)
     assert answers - {solvers.UNSAT} == {"sat"}, f"not refuted: {answers}"

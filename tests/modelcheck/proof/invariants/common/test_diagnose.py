@@ -24,7 +24,7 @@ action set_b if not (a and c and d and e): b := true
 action set_c if not (a and b and d and e): c := true
 action set_d if not (a and b and c and e): d := true
 action set_e if not (a and b and c and d): e := true
-action see if a and b and c and d and e: all := true
+action see: all := a and b and c and d and e
 
 safety never_all: not all
 
@@ -63,8 +63,7 @@ def test_handwritten_clause_completes_proof() -> None:
 @pytest.mark.usefixtures("without_learned_clauses")
 def test_suggested_clause_leads_to_the_next_missing_clause() -> None:
     text = FIVE.replace("all: bool", "ready: bool = false\n    all: bool").replace(
-        "action see if a and b and c and d and e: all",
-        "action prepare if a and b and c and d and e: ready := true\naction see if ready: all",
+        "action see: all :=", "action see: all := ready\naction prepare: ready :="
     )
     for step in ("action see", "action prepare"):
         result = api.prove(api.parse(text), sizes=[3])
