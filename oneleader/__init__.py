@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from oneleader.runtime.node.term import Term as Term
     from oneleader.runtime.transport.tls import TlsFiles as TlsFiles
 
-__version__ = "0.10.0"
+__version__ = "0.11.0"
 
 IMPORT_TIME = time.time()
 """A source file that has changed since this time may differ from the code that is running."""

@@ -69,6 +69,7 @@ RELEASED_ASSETS = {
     "Oneleader 0.7.0 (build ec2d0c961f8f)": "a3fc8e4ba45e50036fabf9af2c17273b5b04e3d66592f38a83b4aa31e218faf8",
     "Oneleader 0.8.0 (build 218b5c692461)": "ec2d1650ac3f1a18c817ffef099df11cbe901feee582d62baa0261f5347e7607",
     "Oneleader 0.9.0 (build 066243eff079)": "9c71c3a475fb95edbabd742d96e12def89a4300ddc6ad6509cf46f5158bef0ef",
+    "Oneleader 0.10.0 (build 809ad632bcc8)": "dc3d7743298288d09664255f0bff3a2fdf6360e69c8bdd8f2766a97146f7cf5b",
 }
 """The SHA-256 of the style sheets, the script and the wording that each release embeds in its reports."""
 MADE_BY = re.compile(r"Oneleader ([0-9]+(?:\.[0-9]+)*(?:(?:a|b|rc|\.dev)[0-9]+)?)(?: \(build [0-9a-f]{12}\))?")

@@ -35,7 +35,7 @@ from oneleader.runtime.transport.stats import Reason
 
 WIRE_VERSION = 1
 RELEASE = tuple(map(int, RUNTIME_VERSION.split(".")))
-OLDEST_PEER_RELEASE = (0, 9, 0)
+OLDEST_PEER_RELEASE = (0, 10, 0)
 """The previous release. A cluster can mix only that and this one."""
 HANDSHAKE_BYTES = 4096
 """The maximum length of a frame before the other side has been identified."""
@@ -57,7 +57,7 @@ class _Hello(msgspec.Struct, frozen=True, array_like=True, tag="hello"):
     spec: tuple[str, ...] = ()
     """All identifiers of the spec."""
     notes: bool = True
-    """Always true. A peer of the previous release sends no notes otherwise."""
+    """Unused. It keeps its place because the fields are positional."""
     birth: int | None = None
     """The birth of the sender's state (see `runtime.cluster.rejoin.peer_registry`)."""
     met: int | None = None
@@ -65,14 +65,14 @@ class _Hello(msgspec.Struct, frozen=True, array_like=True, tag="hello"):
     runs: tuple[str, ...] = ()
     """The identifiers of the sender's real spec, if it presents itself as the receiver's."""
     layers: bool = True
-    """Always true. A peer of the previous release expects no lease grants otherwise."""
+    """Unused, like `notes`."""
     sizes: Sizes = ()
     is_restored: bool = False
     """Whether the sender may connect with an unknown birth, because its data is confirmed."""
     run: int = 0
-    """See `Incarnation`. A sender without one is too old."""
+    """See `Incarnation`."""
     release: tuple[Natural, ...] = ()
-    """The sender's release. The previous one does not send it."""
+    """The sender's release. A sender without one is too old."""
 
 
 class _AnyHello(msgspec.Struct, frozen=True, array_like=True, tag="hello"):
@@ -296,7 +296,7 @@ def _handle_hello(handshake: Handshake, hello: _Hello) -> Turn:
     claimed = next((peer for peer in terms.peers if peer == sender), None)  # The peer may have a host name.
     # Both sides log the detail of a refusal, so it names the nodes instead of saying "this node".
     other = str(claimed or handshake.dialled or "the connecting node")
-    if not hello.run or (hello.release or OLDEST_PEER_RELEASE) < OLDEST_PEER_RELEASE:
+    if hello.release < OLDEST_PEER_RELEASE:
         oldest = ".".join(map(str, OLDEST_PEER_RELEASE))
         return _refuse(Reason.VERSION, f"{other} runs a release that is too old: upgrade it to {oldest} first", claimed)
     beside = terms.beside is not None and _runs_spec(hello, terms.beside)

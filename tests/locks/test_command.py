@@ -75,11 +75,9 @@ def test_bad_input_exits_with_status_2(file_url: str, tmp_path: Path, arguments:
 
 
 @pytest.mark.parametrize("flags", [(), LONG_SLOT])
-def test_name_is_required_and_the_error_gives_the_derived_one(
-    file_url: str, tmp_path: Path, flags: tuple[str, ...]
-) -> None:
+def test_name_is_required(file_url: str, tmp_path: Path, flags: tuple[str, ...]) -> None:
     ended = run_cli("run", file_url, *flags, "--", "true")
-    assert ended.returncode == 2 and "--name true-b5bea41b6c62 " in ended.stderr
+    assert ended.returncode == 2 and "--name is required" in ended.stderr
     assert not (tmp_path / "locks").exists()
 
 

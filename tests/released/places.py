@@ -17,7 +17,8 @@ V0_6_0 = Path(__file__).parent / "86365778"
 V0_7_0 = Path(__file__).parent / "e09938cc"
 V0_8_0 = Path(__file__).parent / "3831fd6d"
 V0_9_0 = Path(__file__).parent / "0e817070"
-RELEASES = (AB86A01, DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0, V0_9_0)
+V0_10_0 = Path(__file__).parent / "20c0eb6d"
+RELEASES = (AB86A01, DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0, V0_9_0, V0_10_0)
 PREVIOUS = RELEASES[-1]
 """The only release whose programs run beside today's."""
 

@@ -12,7 +12,7 @@ import subprocess
 import sys
 import tarfile
 import time
-from contextlib import chdir
+from contextlib import chdir, contextmanager
 from pathlib import Path
 
 from questions import keys_of, names_of_metrics, told
@@ -48,6 +48,39 @@ def wait_for_leader(names):
     raise TimeoutError
 
 
+def run_init(protocol, directory):
+    """Run `init` on node1 until it succeeds, which it does once all nodes are up."""
+    (wheel,) = Path.cwd().glob(f"{protocol}_election-*.whl")
+    command = [sys.executable, "-m", f"{protocol}_election", "init", "node1.toml"]
+    for _ in range(30):
+        if not subprocess.call(command, cwd=directory, env={**os.environ, "PYTHONPATH": str(wheel)}):
+            return
+        time.sleep(1)
+    raise TimeoutError
+
+
+@contextmanager
+def run_new_cluster(protocol, directory, config):
+    """Run three new nodes with the text of a configuration. The block starts once they have a leader."""
+    (wheel,) = Path.cwd().glob(f"{protocol}_election-*.whl")
+    directory.mkdir()
+    for name, port in HTTP_PORTS.items():
+        (directory / f"{name}.toml").write_text(f'http = "127.0.0.1:{port}"\n{config}', encoding="utf-8")
+    command = [sys.executable, "-m", f"{protocol}_election"]
+    place = {"cwd": directory, "env": {**os.environ, "PYTHONPATH": str(wheel)}}
+    nodes = [subprocess.Popen([*command, f"{name}.toml", "--node", name], **place) for name in HTTP_PORTS]
+    try:
+        run_init(protocol, directory)
+        wait_for_leader(HTTP_PORTS)
+        yield lambda *arguments: subprocess.run([*command, *arguments], check=True, **place)
+    finally:
+        for node in nodes:
+            node.terminate()
+            node.wait()
+        for path in directory.glob("*.toml"):
+            path.unlink()
+
+
 def run_cluster(protocol):
     """Run three nodes through one failover, which leaves state files and traces, and describe their endpoints."""
     (wheel,) = Path.cwd().glob(f"{protocol}_election-*.whl")
@@ -63,6 +96,8 @@ def run_cluster(protocol):
 
     nodes = {name: start(name) for name in HTTP_PORTS}
     try:
+        if protocol != "production":
+            run_init(protocol, directory)
         first = wait_for_leader(nodes)
         nodes[first].kill()
         nodes[first].wait()
@@ -86,26 +121,10 @@ def run_cluster(protocol):
 
 def remove_member():
     """Remove node3 from a running cluster, and leave the state files of all three nodes in `removed`."""
-    (wheel,) = Path.cwd().glob("production_members_election-*.whl")
-    directory = Path("removed")
-    directory.mkdir(exist_ok=True)
-    config = Path("production_members/cluster.toml").resolve()
-    command = [sys.executable, "-m", "production_members_election"]
-    place = {"cwd": directory, "env": {**os.environ, "PYTHONPATH": str(wheel)}}
-    for name, port in HTTP_PORTS.items():
-        text = f'http = "127.0.0.1:{port}"\n' + config.read_text(encoding="utf-8")
-        (directory / f"{name}.toml").write_text(text, encoding="utf-8")
-    nodes = [subprocess.Popen([*command, f"{name}.toml", "--node", name], **place) for name in HTTP_PORTS]
-    try:
-        wait_for_leader(HTTP_PORTS)
-        subprocess.run([*command, "members", "node1.toml", "remove", "node3"], check=True, **place)
+    config = Path("production_members/cluster.toml").read_text(encoding="utf-8")
+    with run_new_cluster("production_members", Path("removed"), config) as run:
+        run("members", "node1.toml", "remove", "node3")
         time.sleep(5)
-    finally:
-        for node in nodes:
-            node.terminate()
-            node.wait()
-        for path in directory.glob("*.toml"):
-            path.unlink()
 
 
 def run_register():
@@ -113,7 +132,9 @@ def run_register():
     print(answer("bundle production_register.elect --out .")[0], "production_register")
     (wheel,) = Path.cwd().glob("production_register_election-*.whl")
     command = [sys.executable, Path("register.py").resolve(), "7101", "7102", "7103"]
-    Path("register").mkdir(exist_ok=True)
+    config = Path("production/cluster.toml").read_text(encoding="utf-8").replace('trace = "{node}.trace"\n', "")
+    with run_new_cluster("production_register", Path("register"), config):
+        pass
     return json.loads(subprocess.check_output(command, cwd="register", env={**os.environ, "PYTHONPATH": str(wheel)}))
 
 

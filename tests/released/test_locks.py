@@ -28,6 +28,7 @@ from tests.released.places import (
     V0_7_0,
     V0_8_0,
     V0_9_0,
+    V0_10_0,
     locate_programs,
     make_environment,
 )
@@ -45,6 +46,7 @@ RELEASES = {
     "0.7.0": V0_7_0,
     "0.8.0": V0_8_0,
     "0.9.0": V0_9_0,
+    "0.10.0": V0_10_0,
 }
 VERSIONS = list(RELEASES)
 with_previous_release = pytest.mark.parametrize("released_version", VERSIONS[-1:])

@@ -23,6 +23,7 @@ from tests.released.places import (
     V0_7_0,
     V0_8_0,
     V0_9_0,
+    V0_10_0,
     locate_nodes,
     make_environment,
 )
@@ -103,7 +104,7 @@ def test_application_continues_from_its_released_data(tmp_path):
     assert upgraded == expected
 
 
-@pytest.mark.parametrize("release", [V0_7_0, V0_8_0, V0_9_0], ids=lambda release: release.name)
+@pytest.mark.parametrize("release", [V0_7_0, V0_8_0, V0_9_0, V0_10_0], ids=lambda release: release.name)
 def test_register_continues_from_its_released_value_and_rolls_back(release, current_package, tmp_path):
     data = shutil.copytree(locate_nodes(release) / "register", tmp_path / "data")
     before = read_recording("register", release)
@@ -116,7 +117,7 @@ def test_register_continues_from_its_released_value_and_rolls_back(release, curr
         before = after
 
 
-@pytest.mark.parametrize("release", [V0_8_0, V0_9_0], ids=lambda release: release.name)
+@pytest.mark.parametrize("release", [V0_8_0, V0_9_0, V0_10_0], ids=lambda release: release.name)
 def test_register_that_has_restored_itself_stays_a_member_and_rolls_back(release, current_package, tmp_path):
     def run_nodes(path):
         command = [sys.executable, PREVIOUS / "rejoined.py", *map(str, free_ports(3))]
@@ -133,7 +134,7 @@ def test_register_that_has_restored_itself_stays_a_member_and_rolls_back(release
     assert run_nodes(previous_package("production_register")[1]) == [kept, kept, kept]
 
 
-@pytest.mark.parametrize("release", [V0_8_0, V0_9_0], ids=lambda release: release.name)
+@pytest.mark.parametrize("release", [V0_8_0, V0_9_0, V0_10_0], ids=lambda release: release.name)
 def test_saved_stall_replays_and_still_fails(release):
     paths = str(release / "watchdog.elect"), str(release / "stall.json")
     assert read_recording("stall", release)["version"] == 4
@@ -225,6 +226,8 @@ def test_register_keeps_its_value_while_it_upgrades_node_by_node_and_rolls_back(
         eventually(lambda: run("write", "--token", str(read()["token"]), str(value)).returncode == 0)
 
     with cluster(tmp_path, [old] * 3, PREVIOUS / "production" / "cluster.toml") as nodes:
+        command = [sys.executable, "-m", old[0], "init", "node1.toml"]
+        eventually(lambda: subprocess.call(command, cwd=tmp_path, env=make_environment(old[1])) == 0)
         write(42)
         tokens = []
         for value, (package, name) in enumerate(itertools.product((new, old), nodes.packages), 42):

@@ -18,7 +18,19 @@ from oneleader.report.time_limit import TimeLimit
 from oneleader.report.verify import ASSET, TOTAL_SECONDS, parse_report
 from oneleader.spec.source import Source
 from tests.modelcheck.proof.trusted.certificate.write_support import changed
-from tests.released.places import AB86A01, DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0, V0_9_0
+from tests.released.places import (
+    AB86A01,
+    DEBF372C,
+    V0_2_0,
+    V0_3_0,
+    V0_4_0,
+    V0_5_0,
+    V0_6_0,
+    V0_7_0,
+    V0_8_0,
+    V0_9_0,
+    V0_10_0,
+)
 from tests.released.proofs_support import check_report, read_report, recheck, unpack
 from tests.released.today import answer
 
@@ -62,7 +74,7 @@ def test_released_certificate_with_learned_clauses_holds(tmp_path):
     assert result["claimed_for"][0].startswith("3 nodes")
 
 
-@pytest.mark.parametrize("release", [V0_6_0, V0_7_0, V0_8_0], ids=lambda release: release.name)
+@pytest.mark.parametrize("release", [V0_6_0, V0_7_0, V0_8_0, V0_10_0], ids=lambda release: release.name)
 def test_released_certificate_with_a_nat_input_holds(release, tmp_path):
     status, result = recheck(unpack(release / "certificate.tar.xz", tmp_path))
     assert (status, result["wrong"], result["open"]) == (0, [], [])
@@ -139,7 +151,7 @@ def test_tampered_released_certificate_is_rejected(archive, tampering, tmp_path)
     ("release", "name"),
     [
         pytest.param(release, name, id=f"{release.name}-{name}")
-        for release in (DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0, V0_9_0)
+        for release in (DEBF372C, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0, V0_9_0, V0_10_0)
         for name in ("eldest", "vote_forgotten", "raft", "greetings")
         if (release / f"{name}-report.html.xz").exists()
     ],

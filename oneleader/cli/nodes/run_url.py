@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import hashlib
 import logging
-import os
 import re
 import shutil
 import sys
@@ -116,15 +114,10 @@ def _reject_unused_options(request: RunOptions) -> None:
 
 
 def _choose_name(request: RunOptions) -> str:
-    """Return the name of the lock or job. Without one, exit and give the name that earlier releases derived."""
+    """Return the name of the lock or job. Exit if it has none."""
     if request.name is not None:
         return request.name
     if in_url := re.search(r"[?&]lock=([^&#]*)", request.config):
         is_libpq = "postgres" in request.config.partition("://")[0]
         return unquote(in_url[1] if is_libpq else in_url[1].replace("+", " "))
-    program = "-".join(re.findall("[a-z0-9]+", Path(request.command[0]).name.lower())) or "command"
-    digest = hashlib.sha256(b"\0".join(map(os.fsencode, request.command))).hexdigest()
-    _fail(
-        "--name is required: give the lock or job the same name on every host. If this command has run without one, "
-        f"pass --name {program}-{digest[:12]} to keep its lock and claims"
-    )
+    _fail("--name is required: give the lock or job the same name on every host")

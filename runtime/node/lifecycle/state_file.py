@@ -28,7 +28,7 @@ from oneleader.runtime.persistence.recovery_advice import KEEP_FILE
 from oneleader.runtime.persistence.storage import Identity, Storage, journal_path, state_exists
 from oneleader.runtime.protocol.process import Process
 from oneleader.runtime.protocol.wire import fields_of
-from oneleader.runtime.replica.lease import layer, mode
+from oneleader.runtime.replica.lease import layer
 
 SNAPSHOT_ATTEMPTS = 200
 SNAPSHOT_RETRY_SECONDS = 0.005
@@ -40,7 +40,7 @@ APPLICATION_ID_BYTES = slice(68, 72)
 
 def create_initial_fields() -> dict[str, bytes]:
     """Return the fields of a state that is being created now."""
-    return peer_registry.create_initial_fields() | mode.create_initial_fields() | admission.create_initial_fields()
+    return peer_registry.create_initial_fields() | admission.create_initial_fields()
 
 
 def open_state(
@@ -122,7 +122,6 @@ def _decode_fields(process: Process[Any, Any], fields: Mapping[str, bytes]) -> N
         removals.ROW: removals.DEPARTURES,
         removals.EXCLUSION_ROW: removals.EXCLUSION,
         layer.ROW: layer.STORED,
-        mode.ROW: mode.STORED,
     }
     for name, value in fields.items():
         if peer_registry.is_promise(name):

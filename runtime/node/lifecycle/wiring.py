@@ -95,7 +95,7 @@ class Wiring:
         lease = None
         if settings.lease_terms is not None and process.confirmation is not None:
             terms, setting = settings.lease_terms, settings.config.exclusive
-            self.mode = ExclusiveMode(me, terms, setting, self._find_unmet, store)
+            self.mode = ExclusiveMode(me, terms, setting, self._find_unmet)
             lease = LeaseWorld(
                 terms if self.mode.enabled else None,
                 cluster.ages,

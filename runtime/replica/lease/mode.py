@@ -8,21 +8,14 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import Final
 
 import msgspec
 
 from oneleader.runtime.configuration.lease_terms import LeaseTerms
-from oneleader.runtime.persistence.storage import DurableStore
 from oneleader.runtime.protocol.notes import ModeNote
 from oneleader.runtime.protocol.process import Name
 
 log = logging.getLogger("oneleader")
-
-ROW: Final = "exclusive by default"
-"""The name of a stored field that is always set to true. After a rollback, the previous release would otherwise lead
-without grants."""
-STORED = msgspec.msgpack.Decoder(bool | None)
 
 
 @dataclass(frozen=True)
@@ -40,16 +33,11 @@ class Exclusivity:
     promise_seconds: float
 
 
-def create_initial_fields() -> dict[str, bytes]:
-    """Return the initial fields of a state file that is being created now."""
-    return {ROW: msgspec.msgpack.encode(True)}
-
-
 class ExclusiveMode:
     """One node's mode, and those of its peers.
 
     `setting` is the value of `exclusive`, and `find_unmet` returns what is not proved for the cluster at present, if
-    anything. The constructor may raise `StorageError`.
+    anything.
     """
 
     def __init__(
@@ -58,12 +46,9 @@ class ExclusiveMode:
         terms: LeaseTerms,
         setting: bool | None,
         find_unmet: Callable[[], str],
-        store: DurableStore,
     ) -> None:
         self._me, self._terms, self._setting, self._find_unmet = me, terms, setting, find_unmet
         self._peer_modes: dict[Name, ModeNote] = {}
-        if store.load().get(ROW) != (fields := create_initial_fields())[ROW]:
-            store.store(fields)
 
     @property
     def enabled(self) -> bool:

@@ -133,7 +133,7 @@ def improve_the_overview(report):
 @pytest.mark.usefixtures("no_proof")
 def test_forged_table_is_not_accepted(forge):
     _, received = write_report(UNDECIDED, *QUICK)
-    for author, status in ((received.report.made_by, 1), ("Oneleader 0.10.0 (build 0123456789ab)", 3)):
+    for author, status in ((received.report.made_by, 1), ("Oneleader 0.11.0 (build 0123456789ab)", 3)):
         forged = replace(forge(received.report), made_by=author)
         Path("out.html").write_text(render_page(forged, b"", ()), encoding="utf-8")
         assert run_cli("report", "--check", "out.html").returncode == status
@@ -148,7 +148,7 @@ def test_report_with_a_table_cannot_leave_out_one_leader_at_a_time(monkeypatch):
         )
         result, received = write_report(RACY, *QUICK)
     assert result.returncode == 0
-    forged = replace(received.report, made_by="Oneleader 0.10.0 (build 0123456789ab)")
+    forged = replace(received.report, made_by="Oneleader 0.11.0 (build 0123456789ab)")
     Path("out.html").write_text(render_page(forged, b"", ()), encoding="utf-8")
     assert run_cli("report", "--check", "out.html").returncode == 1
 

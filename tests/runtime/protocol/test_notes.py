@@ -14,7 +14,7 @@ from tests.support.waiting import eventually_async
 
 pytestmark = pytest.mark.slow
 
-RELEASED = dict(map(str.split, Path(__file__).with_name("notes-0.9.0.txt").read_text(encoding="utf-8").splitlines()))
+RELEASED = dict(map(str.split, Path(__file__).with_name("notes-0.10.0.txt").read_text(encoding="utf-8").splitlines()))
 """One note of each type, as the previous release has encoded it."""
 UNREADABLE = (b"", b"\x93\xa5later\x01\x02", msgspec.msgpack.encode(["leads", "x", 0, ""]), b"\x92\xa2\xff\xff\x01")
 

@@ -103,8 +103,14 @@ def test_specs_match_if_they_share_an_identity(spec: tuple[str, ...], is_same: b
 @pytest.mark.parametrize("dialled", [None, TWO])
 @pytest.mark.parametrize(
     ("entries", "more", "is_accepted"),
-    [(7, [], False), (14, [], False), (16, [], True), (16, [[0, 8, 0]], False), (16, [[0, 11, 0], "later"], True)],
-    ids=["first release", "without a run", "previous release", "older release", "next release"],
+    [
+        (7, [], False),
+        (16, [], False),
+        (16, [[0, 10, 0]], True),
+        (16, [[0, 9, 0]], False),
+        (16, [[0, 12, 0], "later"], True),
+    ],
+    ids=["first release", "without a release", "previous release", "older release", "next release"],
 )
 def test_peer_that_is_too_old_is_refused(entries, more, is_accepted, dialled):
     hello = msgspec.msgpack.decode(opening(Handshake(OTHER, ONE, None)))[:entries] + more
