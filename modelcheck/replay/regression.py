@@ -105,7 +105,7 @@ def replay_events(text: str, protocol: Protocol, check_stop: Callable[[], None] 
         return replace(result, answer=answer, notes=(*result.notes, *describe_omitted_properties(result.trace)))
     if file.spec.sha256 == protocol.source.sha256:
         try:
-            return _report_failure(replay(read_trace(text, protocol)))
+            return _report_failure(replay(read_trace(text, protocol), check_stop))
         except UnconfirmedViolationError as error:
             if isinstance(error.cause, RefutedCounterexampleError):
                 return Regression(ReplayAnswer.PASSES, str(error.cause), error.trace)
@@ -155,14 +155,16 @@ def describe_omitted_properties(trace: Trace) -> Iterator[str]:
         yield f"Not checked to the end, because of a fault that it excludes: {', '.join(names)}."
 
 
-def judge_recovery(trace: Trace, claims: Iterable[Property]) -> tuple[Trace | None, tuple[str, ...]]:
+def judge_recovery(
+    trace: Trace, claims: Iterable[Property], check_stop: Callable[[], None] = lambda: None
+) -> tuple[Trace | None, tuple[str, ...]]:
     """Test some `recovers` properties in the last state. Return the run to a dead end, or else notes on any stalls."""
     from oneleader.modelcheck.liveness.timely.last_state import find_failure  # Few traces need it.
 
     notes: list[str] = []
     for claim in claims:
         try:
-            failure = find_failure(trace, claim)
+            failure = find_failure(trace, claim, check_stop)
         except UnverifiableCounterexampleError as error:
             notes.append(f"{claim.name} was not decided, because {error}.")
             continue
@@ -280,7 +282,7 @@ class _EventSearch:
             return Regression(ReplayAnswer.PASSES, [*impossible, "its events violate no safety property"][0], trace)
         # This module is slow to import, and few traces are about liveness.
         from oneleader.modelcheck.liveness.counterexamples.changed_run import confirm_changed_run
-        from oneleader.modelcheck.liveness.timely.last_state import confirm_stall
+        from oneleader.modelcheck.liveness.timely.last_state import confirm_changed_dead_end, confirm_stall
 
         self.visits += LIVENESS_VISITS
         positions = (self.file.loop_from, self.file.calm_after, self.file.at_rest.after if self.file.at_rest else None)
@@ -290,9 +292,10 @@ class _EventSearch:
         if fault := find_excluded_fault(trace, claim):
             return Regression(ReplayAnswer.PASSES, f"{claim.name} now assumes no {fault}", trace)
         stall = read_stall(self.file, trace.model)
+        is_dead_end = stall is None and claim.kind is PropertyKind.RECOVERS and claim.within is None
         try:
             if stall is not None:
-                violation = confirm_stall(trace, claim, stall)
+                violation = confirm_stall(trace, claim, stall, self.check_stop)
                 condition = Need(violation.excuses).describe_aids()
                 saved = self.file.shows.clauses if self.file.shows is not None else []
                 # An edit that lets an input end the stall passes a strict check, so it counts as a fix.
@@ -300,13 +303,14 @@ class _EventSearch:
                     reason = f"with realistic timing, a run reaches the goal of {claim.name}, but only if {condition}"
                     return Regression(ReplayAnswer.PASSES, reason, trace)
                 return _report_failure(replace(trace, violation=violation))
-            return _report_failure(confirm_changed_run(marked, self.name))
+            if is_dead_end:
+                violation = confirm_changed_dead_end(trace, claim, self.check_stop)
+                return _report_failure(replace(trace, violation=violation))
+            return _report_failure(confirm_changed_run(marked, self.name, self.check_stop))
         except RefutedCounterexampleError as error:
             # An edit that only lets an impossible timeout leave a dead end is no fix.
-            is_dead_end = stall is None and claim.kind is PropertyKind.RECOVERS and claim.within is None
-            return Regression(
-                ReplayAnswer.PASSES, str(error), trace, judge_recovery(trace, [claim])[1] if is_dead_end else ()
-            )
+            notes = judge_recovery(trace, [claim], self.check_stop)[1] if is_dead_end else ()
+            return Regression(ReplayAnswer.PASSES, str(error), trace, notes)
         except InvalidCounterexampleError as error:
             if impossible and not isinstance(error, UnverifiableCounterexampleError):
                 return Regression(ReplayAnswer.PASSES, impossible[0], trace)

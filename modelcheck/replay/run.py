@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 
@@ -80,8 +80,10 @@ def add_aftermath(trace: Trace) -> Trace:
     return explain_aftermath(trace)
 
 
-def replay(saved: SavedTrace) -> Trace:
+def replay(saved: SavedTrace, check_stop: Callable[[], None] = lambda: None) -> Trace:
     """Replay a saved trace and return it with recomputed states and explanation, trusting nothing in the file.
+
+    The searches that confirm a liveness violation call `check_stop`, which may raise to end them.
 
     Raises:
         ReplayError: A step does not match the spec, or the trace does not violate or witness the property it names.
@@ -93,8 +95,8 @@ def replay(saved: SavedTrace) -> Trace:
         return trace
     if not saved.is_violation:
         return replace(trace, witness=_check_witness(trace, saved.shows))
-    violation = _confirm_named_survivors(trace, saved) or explain_violation(trace, saved.shows, saved.stall)
-    return replace(trace, violation=violation)
+    violation = _confirm_named_survivors(trace, saved, check_stop)
+    return replace(trace, violation=violation or explain_violation(trace, saved.shows, saved.stall, check_stop))
 
 
 def replay_steps(saved: SavedTrace) -> Trace:
@@ -113,7 +115,7 @@ def replay_steps(saved: SavedTrace) -> Trace:
     return Trace(model, start.state, tuple(taken), loop=saved.loop, settled=saved.settled, calm=saved.calm)
 
 
-def _confirm_named_survivors(trace: Trace, saved: SavedTrace) -> Violation | None:
+def _confirm_named_survivors(trace: Trace, saved: SavedTrace, check_stop: Callable[[], None]) -> Violation | None:
     """Try the dead end with the survivors that the file names, because those that recover have far more states."""
     claim = next((claim for claim in trace.model.protocol.properties if claim.name == saved.shows), None)
     if claim is None or claim.kind is not PropertyKind.RECOVERS or claim.within is not None or not saved.down:
@@ -125,7 +127,7 @@ def _confirm_named_survivors(trace: Trace, saved: SavedTrace) -> Violation | Non
     groups = [group for group in list_crash_groups(trace.model, claim)[0] if set(group) == set(saved.down)]
     if groups and saved.stall is None and not (trace.steps and trace.steps[-1].failure is not None):
         with suppress(InvalidCounterexampleError):
-            return confirm_dead_end(offer_own_arguments(trace), claim, MAX_STATES, groups)
+            return confirm_dead_end(offer_own_arguments(trace), claim, MAX_STATES, groups, check_stop)
     return None
 
 
@@ -246,7 +248,9 @@ def find_excluded_fault(trace: Trace, claim: Property) -> str | None:
     return next((item.step.kind.value for item in trace.steps if item.step.kind.value in excluded), None)
 
 
-def explain_violation(trace: Trace, name: str, stall: LastingFaults | None = None) -> Violation:
+def explain_violation(
+    trace: Trace, name: str, stall: LastingFaults | None = None, check_stop: Callable[[], None] = lambda: None
+) -> Violation:
     """Explain how a trace violates the property `name`, or ends in its `stall`. Raises ReplayError if it does not."""
     if is_about_the_future(trace.model, name):
         # This module is slow to import, and few traces are about liveness.
@@ -258,8 +262,8 @@ def explain_violation(trace: Trace, name: str, stall: LastingFaults | None = Non
             raise ReplayError(len(trace), f"`{name}` assumes no {fault}, but the trace has that fault")
         try:
             if stall is not None:
-                return confirm_stall(trace, claim, stall)
-            return confirm_violation(trace, claim, for_all_arguments=True)
+                return confirm_stall(trace, claim, stall, check_stop)
+            return confirm_violation(trace, claim, check_stop, for_all_arguments=True)
         except InvalidCounterexampleError as error:
             # Only the subclasses depend on which calls are possible.
             depends_on_calls = bool(trace.model.caps.inputs) and type(error) is not InvalidCounterexampleError

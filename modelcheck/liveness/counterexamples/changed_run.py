@@ -9,7 +9,7 @@ from dataclasses import replace
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError, RefutedCounterexampleError, UnfairRunError
 from oneleader.modelcheck.liveness.models.stays_model import iter_protected_quorums
-from oneleader.modelcheck.liveness.reference.recovers import holds
+from oneleader.modelcheck.liveness.reference.recovers import VisitCallback, holds, ignore_progress
 from oneleader.modelcheck.liveness.reference.stays import is_true
 from oneleader.modelcheck.semantics.model import Step
 from oneleader.modelcheck.semantics.reference import attempt_step
@@ -22,17 +22,17 @@ MAX_ADDED_STEPS = 50
 """The number of steps that may be added to make a run fair again."""
 
 
-def confirm_changed_run(trace: Trace, name: str) -> Trace:
+def confirm_changed_run(trace: Trace, name: str, check_stop: VisitCallback = ignore_progress) -> Trace:
     """Return the run, or a variant of it, with its violation of a property. Raises InvalidCounterexampleError."""
     claim = next(claim for claim in trace.model.protocol.properties if claim.name == name)
     for _ in range(MAX_ADDED_STEPS):
         try:
-            return _confirm_unrolled(trace, claim)
+            return _confirm_unrolled(trace, claim, check_stop)
         except UnfairRunError as error:
             if error.step is None or (longer := _add_step(trace, error.step)) is None:
                 raise
             trace = longer
-    return _confirm_unrolled(trace, claim)
+    return _confirm_unrolled(trace, claim, check_stop)
 
 
 def _add_step(trace: Trace, step: Step) -> Trace | None:
@@ -61,14 +61,16 @@ def _extend(trace: Trace, steps: Iterable[Step]) -> Trace | None:
     return replace(trace, steps=tuple(taken))
 
 
-def _confirm_unrolled(trace: Trace, claim: Property) -> Trace:
+def _confirm_unrolled(trace: Trace, claim: Property, check_stop: VisitCallback) -> Trace:
+    check_stop()
     trace = _stop_at_outcome(trace, claim)
     try:
-        return replace(trace, violation=confirm_violation(trace, claim, for_all_arguments=True))
+        return replace(trace, violation=confirm_violation(trace, claim, check_stop, for_all_arguments=True))
     except InvalidCounterexampleError:
         for variant in _iter_unrolled(trace):
+            check_stop()
             with suppress(InvalidCounterexampleError):
-                return replace(variant, violation=confirm_violation(variant, claim, for_all_arguments=True))
+                return replace(variant, violation=confirm_violation(variant, claim, check_stop, for_all_arguments=True))
         raise
 
 

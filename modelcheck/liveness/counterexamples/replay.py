@@ -6,7 +6,7 @@ validates the cycle of a `leads_to`.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import NamedTuple, assert_never
@@ -48,10 +48,11 @@ from oneleader.modelcheck.liveness.models.stays_model import has_protected_quoru
 from oneleader.modelcheck.liveness.models.survivors import list_crash_groups
 from oneleader.modelcheck.liveness.models.untried_calls import has_fair_inputs, list_blocking_input_bounds
 from oneleader.modelcheck.liveness.reference import recovers as reference
+from oneleader.modelcheck.liveness.reference.recovers import VisitCallback, ignore_progress
 from oneleader.modelcheck.liveness.reference.stays import is_steady, is_true, iter_timely_steps
 from oneleader.modelcheck.liveness.results import NO_FAIRNESS
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
-from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind
+from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind, Successor
 from oneleader.modelcheck.semantics.reference import list_successors
 from oneleader.modelcheck.traces.trace import Trace, Violation, offer_own_arguments
 from oneleader.spec.formatting.quote import quote
@@ -61,12 +62,14 @@ MAX_STATES = 50_000
 """The maximum number of fault-free states to explore."""
 
 
-def confirm_violation(trace: Trace, claim: Property, *, for_all_arguments: bool = False) -> Violation:
+def confirm_violation(
+    trace: Trace, claim: Property, check_stop: VisitCallback = ignore_progress, *, for_all_arguments: bool = False
+) -> Violation:
     """Return the violation that a valid trace demonstrates, or raise `InvalidCounterexampleError` if it demonstrates
     none.
 
     With `for_all_arguments`, a fair run does not count if an argument beyond the bounds may make it unfair. A dead end
-    is always confirmed for all arguments.
+    is always confirmed for all arguments. Each search calls `check_stop` for every state.
     """
     if trace.steps and trace.steps[-1].failure is not None:
         raise InvalidCounterexampleError("the last step is a runtime error, so the run cannot continue")
@@ -75,14 +78,15 @@ def confirm_violation(trace: Trace, claim: Property, *, for_all_arguments: bool 
         case PropertyKind.RECOVERS:
             if claim.within is not None:
                 return replay_bounded_response(trace, claim)
-            return confirm_dead_end(trace, claim, MAX_STATES)
+            return confirm_dead_end(trace, claim, MAX_STATES, check_stop=check_stop)
         case PropertyKind.LEADS_TO:
             violation = _replay_leads_to(trace, claim)
             if for_all_arguments and has_fair_inputs(trace.model):
                 _reject_argument_bounds(list_blocking_input_bounds(trace.model, claim, 0))
             return violation
         case PropertyKind.STAYS:
-            return _replay_stays(trace, claim) if claim.quorum_of is not None else replay_stabilization(trace, claim)
+            replay = replay_stabilization if claim.quorum_of is None else _replay_stays
+            return replay(trace, claim, check_stop)
         case PropertyKind.SAFETY | PropertyKind.INVARIANT | PropertyKind.STEP | PropertyKind.REACHABLE:
             raise InvalidCounterexampleError(f"`{claim.name}` is not a liveness property")
         case _:
@@ -113,7 +117,11 @@ def _follow_trace(prepared: Model, trace: Trace) -> list[State]:
 
 
 def confirm_dead_end(
-    trace: Trace, claim: Property, max_states: int, groups: Sequence[tuple[Name, ...]] = ()
+    trace: Trace,
+    claim: Property,
+    max_states: int,
+    groups: Sequence[tuple[Name, ...]] = (),
+    check_stop: VisitCallback = ignore_progress,
 ) -> Violation:
     """Return the violation of a `recovers` in the last state, or raise `InvalidCounterexampleError`.
 
@@ -124,16 +132,22 @@ def confirm_dead_end(
             f"the trace has a cycle, but a counterexample to `{claim.name}` ends in a single state"
         )
     try:
-        return _confirm_dead_end(trace, claim, max_states, groups, loses_messages=False)
+        return _confirm_dead_end(trace, claim, max_states, groups, check_stop, loses_messages=False)
     except InvalidCounterexampleError:
         if not may_lose_old_messages(trace.model):
             raise
     # A monotonic set has no step that loses a message, so a trace cannot show that.
-    return _confirm_dead_end(trace, claim, max_states, groups, loses_messages=True)
+    return _confirm_dead_end(trace, claim, max_states, groups, check_stop, loses_messages=True)
 
 
 def _confirm_dead_end(
-    trace: Trace, claim: Property, max_states: int, groups: Sequence[tuple[Name, ...]], *, loses_messages: bool
+    trace: Trace,
+    claim: Property,
+    max_states: int,
+    groups: Sequence[tuple[Name, ...]],
+    check_stop: VisitCallback,
+    *,
+    loses_messages: bool,
 ) -> Violation:
     model = trace.model
     all_groups, phase = list_crash_groups(model, claim)
@@ -152,9 +166,10 @@ def _confirm_dead_end(
         for gone in groups or all_groups:
             if (seed := reference.begin_stable_phase(prepared, claim, last, gone, phase)) is None:
                 continue
-            check = DeadEndCheck(prepared, phase)
+            check = DeadEndCheck(prepared, phase, check_stop)
+            on_visit = reference.limit_visits(max_states, check_stop=check_stop)
             try:
-                reason, size, bounds = _explore_suffix(prepared, check, seed, gone, phase, max_states)
+                reason, size, bounds = _explore_suffix(prepared, check, seed, gone, phase, on_visit)
             except InvalidCounterexampleError as error:
                 too_large = error  # Another group of survivors may still be stuck.
                 continue
@@ -180,6 +195,19 @@ def _confirm_dead_end(
     )
 
 
+def describe_recovery(model: Model, claim: Property, gone: Sequence[Name]) -> str:
+    """Say that the last state of a run is no dead end while the processes in `gone` are down."""
+    return f"`{quote(model.protocol, claim.expression)}` can still be reached from here{_describe_down(gone)}"
+
+
+def _describe_down(gone: Sequence[Name]) -> str:
+    return f" with {' and '.join(map(str, gone))} down" if gone else ""
+
+
+class _GoalReachedError(Exception):
+    """A search has met the goal, so its remaining states do not matter."""
+
+
 class _SuffixResult(NamedTuple):
     """The outcome of exploring the fault-free states after a trace."""
 
@@ -189,7 +217,7 @@ class _SuffixResult(NamedTuple):
 
 
 def _explore_suffix(
-    prepared: Model, check: DeadEndCheck, seed: State, gone: Sequence[Name], phase: Phase, max_states: int
+    prepared: Model, check: DeadEndCheck, seed: State, gone: Sequence[Name], phase: Phase, on_visit: VisitCallback
 ) -> _SuffixResult:
     """Explore the fault-free states after `seed`.
 
@@ -201,21 +229,26 @@ def _explore_suffix(
     goal_text = quote(prepared.protocol, claim.expression)
 
     list_steps = partial(reference.iter_stable_steps, prepared, phase=phase)
+
+    def list_steps_before_goal(state: State) -> Iterator[Successor]:
+        if reference.holds(prepared, claim, claim.expression, state):
+            raise _GoalReachedError
+        return list_steps(state)
+
     try:
-        successors, cut = reference.explore_from([seed], list_steps, reference.limit_visits(max_states))
+        successors, cut = reference.explore_from([seed], list_steps_before_goal, on_visit)
+    except _GoalReachedError:
+        return _SuffixResult(describe_recovery(prepared, claim, gone), 0, ())
     except InvalidCounterexampleError:
         if check.is_unreachable(seed, gone):
             return _SuffixResult("", 0, ())
         raise
-    without = f" with {' and '.join(map(str, gone))} down" if gone else ""
-    if any(reference.holds(prepared, claim, claim.expression, state) for state in successors):
-        return _SuffixResult(f"`{goal_text}` can still be reached from here{without}", len(successors), ())
     if cut:
         bounds = tuple(sorted(reference.find_blocking_bounds(cut, list_steps)))
         if check.is_unreachable(seed, gone):
             return _SuffixResult("", len(successors), bounds)
         return _SuffixResult(
-            f"`{goal_text}` may be reachable beyond the bound {bounds[0]}{without}",
+            f"`{goal_text}` may be reachable beyond the bound {bounds[0]}{_describe_down(gone)}",
             len(successors),
             bounds,
         )
@@ -225,7 +258,7 @@ def _explore_suffix(
 # stays ---------------------------------------------------------------------------------------------------------------
 
 
-def _replay_stays(trace: Trace, claim: Property) -> Violation:
+def _replay_stays(trace: Trace, claim: Property, check_stop: VisitCallback) -> Violation:
     if trace.settled is None:
         raise InvalidCounterexampleError("the trace does not record where the steady state begins")
     model, subject = trace.model, trace.model.spared[0]
@@ -240,7 +273,7 @@ def _replay_stays(trace: Trace, claim: Property) -> Violation:
         raise InvalidCounterexampleError("the processes that the trace protects are not a quorum in the steady state")
     alone = replace(model, protocol=replace(model.protocol, leader=None))
     rest = trace.states[trace.settled]._replace(led=frozenset())
-    if not is_steady(alone, claim, subject, rest, reference.limit_visits(MAX_STATES, "without faults")):
+    if not is_steady(alone, claim, subject, rest, reference.limit_visits(MAX_STATES, "without faults", check_stop)):
         raise InvalidCounterexampleError(
             f"after step {trace.settled} the run is not in a steady state in which the condition holds for {subject}"
         )

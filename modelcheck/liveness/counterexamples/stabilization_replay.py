@@ -8,7 +8,7 @@ from oneleader.modelcheck.liveness.counterexamples.violations import describe_fl
 from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError, RefutedCounterexampleError
 from oneleader.modelcheck.liveness.models.model_preparation import list_subjects, reads_leader_history
 from oneleader.modelcheck.liveness.models.phases import FAULT_STEPS
-from oneleader.modelcheck.liveness.reference.recovers import explore_from, limit_visits
+from oneleader.modelcheck.liveness.reference.recovers import VisitCallback, explore_from, limit_visits
 from oneleader.modelcheck.liveness.reference.stays import iter_bottom_components, iter_steady_steps, lets_time_pass
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import Name, State, StepKind
@@ -19,7 +19,7 @@ MAX_STATES = 50_000
 """The maximum number of states to explore after the start of the cycle."""
 
 
-def replay_stabilization(trace: Trace, claim: Property) -> Violation:
+def replay_stabilization(trace: Trace, claim: Property, check_stop: VisitCallback) -> Violation:
     """Return the violation that a valid trace demonstrates, or raise `InvalidCounterexampleError` if it demonstrates
     none.
     """
@@ -43,7 +43,8 @@ def replay_stabilization(trace: Trace, claim: Property) -> Violation:
 
     subjects = list_subjects(model, asked)
     subject = next((item for item in subjects if wavers(states, item)), subjects[0])
-    successors, cut = explore_from([states[0]], lambda item: iter_steady_steps(model, item), limit_visits(MAX_STATES))
+    on_visit = limit_visits(MAX_STATES, check_stop=check_stop)
+    successors, cut = explore_from([states[0]], lambda item: iter_steady_steps(model, item), on_visit)
     for part in iter_bottom_components(successors):
         if part & cut or not lets_time_pass(model, part) or not wavers(part, subject):
             raise InvalidCounterexampleError("the run has a continuation in which the condition stops flapping")

@@ -37,11 +37,12 @@ def ignore_progress() -> None:
     """Do nothing. This callback never stops a search."""
 
 
-def limit_visits(limit: int, where: str = "from here") -> VisitCallback:
+def limit_visits(limit: int, where: str = "from here", check_stop: VisitCallback = ignore_progress) -> VisitCallback:
     """Return a callback that rejects a counterexample if verifying it takes more than `limit` states."""
     visits = count(1)
 
     def count_visit() -> None:
+        check_stop()
         if next(visits) > limit:
             raise TooManyStatesError(f"too many states to verify: more than {limit:,} are reachable {where}")
 

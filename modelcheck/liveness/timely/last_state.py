@@ -7,24 +7,27 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
 
-from oneleader.modelcheck.liveness.counterexamples.replay import confirm_dead_end
+from oneleader.modelcheck.liveness.counterexamples.replay import MAX_STATES, confirm_dead_end, describe_recovery
 from oneleader.modelcheck.liveness.errors import (
     InvalidCounterexampleError,
     RefutedCounterexampleError,
     UnverifiableCounterexampleError,
 )
 from oneleader.modelcheck.liveness.models.model_preparation import remove_inputs
-from oneleader.modelcheck.liveness.models.needs import Need
+from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Need
+from oneleader.modelcheck.liveness.models.phases import Phase
+from oneleader.modelcheck.liveness.models.survivors import list_crash_groups
+from oneleader.modelcheck.liveness.reference.recovers import VisitCallback, ignore_progress, is_covered_state
 from oneleader.modelcheck.liveness.timely.cluster import Cluster, UndecidedRunError
 from oneleader.modelcheck.liveness.timely.deadlines import find_late_run
 from oneleader.modelcheck.liveness.timely.diagnosis import describe_stall, diagnose
 from oneleader.modelcheck.liveness.timely.explanation import explain_aftermath, resume_survivors
 from oneleader.modelcheck.liveness.timely.livelocks import describe_livelock, find_livelock
 from oneleader.modelcheck.liveness.timely.restarts import covers_restarts, try_restarts
-from oneleader.modelcheck.liveness.timely.trials import Trials
+from oneleader.modelcheck.liveness.timely.trials import THOROUGH, Trials
 from oneleader.modelcheck.liveness.timely.walks import read_state
-from oneleader.modelcheck.semantics.model import Model
-from oneleader.modelcheck.traces.trace import LastingFaults, Trace, Violation
+from oneleader.modelcheck.semantics.model import Model, Name, State
+from oneleader.modelcheck.traces.trace import LastingFaults, Trace, Violation, offer_own_arguments
 from oneleader.spec.protocol import OnInput, Property, PropertyKind
 from oneleader.spec.typechecking.size_limits import MAX_INPUT_COMBINATIONS
 
@@ -32,22 +35,26 @@ DEAD_END_STEPS = 40_000
 """The budget of the search that may show a stall to be a dead end, in evaluated steps."""
 
 
-def confirm_stall(trace: Trace, claim: Property, faults: LastingFaults) -> Violation:
+def confirm_stall(
+    trace: Trace, claim: Property, faults: LastingFaults, check_stop: VisitCallback = ignore_progress
+) -> Violation:
     """Return the stall in which a trace ends, or raise `InvalidCounterexampleError` if it ends in none."""
     if claim.kind not in (PropertyKind.RECOVERS, PropertyKind.STAYS):
         raise InvalidCounterexampleError(f"`{claim.name}` is neither a `recovers` nor a `stays`")
     if trace.loop is not None or (trace.steps and trace.steps[-1].failure is not None):
         raise InvalidCounterexampleError("a trace with `stall` cannot end in a cycle or an error")
     trials = Trials(Cluster(trace.model), claim)
-    return _confirm_restart(trials, trace) if faults.has_restart else _confirm(trials, trace, faults, counts_runs=True)
+    if faults.has_restart:
+        return _confirm_restart(trials, trace, check_stop)
+    return _confirm(trials, trace, faults, counts_runs=True)
 
 
-def _confirm_restart(trials: Trials, trace: Trace) -> Violation:
+def _confirm_restart(trials: Trials, trace: Trace, check_stop: VisitCallback) -> Violation:
     name = trials.claim.name
     if not covers_restarts(trials):
         raise InvalidCounterexampleError(f"`{name}` says nothing about a process that is down for a while")
     start = read_state(trials.cluster, trace.states[-1], may_lose=False)
-    violation, given_up = try_restarts(trials, start, math.inf, lambda: None)
+    violation, given_up = try_restarts(trials, start, math.inf, check_stop)
     if violation is not None:
         return violation
     if given_up:
@@ -97,7 +104,39 @@ def confirm_briefly(trace: Trace, cluster: Cluster, claim: Property, faults: Las
     return confirm_dead_end(trace, claim, DEAD_END_STEPS // (30 + offers), [faults.down])
 
 
-def find_failure(trace: Trace, claim: Property) -> Trace | None:
+def confirm_changed_dead_end(trace: Trace, claim: Property, check_stop: VisitCallback) -> Violation:
+    """Return the dead end in which a run still ends after an edit of the spec. Raises InvalidCounterexampleError.
+
+    A cluster that recovers has far too many states to search, so one simulated run decides for such survivors.
+    """
+    trace, last = offer_own_arguments(trace), trace.states[-1]
+    model = remove_inputs(trace.model, _list_wide_inputs(trace.model))
+    trials = Trials(Cluster(model), claim)
+    groups, phase = list_crash_groups(model, claim)
+    covered = [gone for gone in groups if phase is Phase.CALM or is_covered_state(model, claim, last, gone)]
+    suspects = []
+    for gone in covered:
+        check_stop()
+        if not _simulate_recovery(trials, resume_survivors(model, last, gone), gone):
+            suspects.append(gone)
+    if covered and not suspects:
+        raise RefutedCounterexampleError(describe_recovery(model, claim, covered[-1]))
+    return confirm_dead_end(trace, claim, MAX_STATES, suspects, check_stop)
+
+
+def _simulate_recovery(trials: Trials, state: State, gone: tuple[Name, ...]) -> bool:
+    """Return whether a run without further faults reaches the goal."""
+    model, faults = trials.cluster.model, LastingFaults(gone)
+    # Losing a queued message is a fault, but a message in a monotonic set need never arrive.
+    start = trials.crash(read_state(trials.cluster, state, may_lose=model.network.is_growing_set), faults)
+    for aids in dict.fromkeys((NO_AIDS, trials.inputs - model.withheld)):
+        undecided = trials.undecided_count
+        if not trials.fails(start, faults, THOROUGH, aids) and trials.undecided_count == undecided:
+            return True
+    return False
+
+
+def find_failure(trace: Trace, claim: Property, check_stop: VisitCallback = ignore_progress) -> Trace | None:
     """Return the trace with a dead end of a `recovers`, or else with a stall, or None if all survivors recover.
 
     Raises UnverifiableCounterexampleError if none of them fail, but some could not be tested.
@@ -108,6 +147,7 @@ def find_failure(trace: Trace, claim: Property) -> Trace | None:
     trials, violations = Trials(Cluster(trace.model), claim), list[Violation]()
     doubt = None
     for faults in _iter_covered_faults(trials, trace):
+        check_stop()
         try:
             violations.append(_confirm(trials, trace, faults))
         except RefutedCounterexampleError:

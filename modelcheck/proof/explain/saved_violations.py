@@ -7,8 +7,10 @@ import sys
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from operator import itemgetter
 from typing import TYPE_CHECKING
 
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.earlier_runs import Store, may_reuse
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.proof.explain.earlier_versions import (
@@ -19,7 +21,8 @@ from oneleader.modelcheck.proof.explain.earlier_versions import (
 from oneleader.modelcheck.search.reuse import recall, remember
 from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.semantics.properties import list_checked_properties
-from oneleader.modelcheck.traces.trace import Trace
+from oneleader.modelcheck.traces.trace import Trace, Violation
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import LIVENESS_KINDS, Fault, Network, Protocol
 
 if TYPE_CHECKING:
@@ -28,6 +31,14 @@ if TYPE_CHECKING:
 HEADROOMS = (0, 2, 1_000)
 VIOLATIONS = Store("violations", max_entries=100, max_entry_bytes=sys.maxsize)
 """Each entry has the runs of one spec. None is too long to keep, because it stops a node from being built."""
+
+
+@immutable
+class _StoredRun:
+    """A trace file, and for a liveness property the violation that its finder has established."""
+
+    text: str
+    liveness: Violation | None
 
 
 class InvalidViolationError(Exception):
@@ -87,8 +98,14 @@ def save_violation(protocol: Protocol, trace: Trace, run: RunContext) -> None:
     with suppress(InvalidViolationError):
         saved = _read_violation(text := write_violation(trace), protocol, with_liveness=is_liveness)
         key = is_liveness, saved.model.sizes, saved.shows
-        remember(protocol, {**_recall_all(protocol, run), key: text}, run, store=VIOLATIONS)
+        stored = _StoredRun(text, _summarize(trace.violation) if is_liveness and trace.violation else None)
+        remember(protocol, {**_recall_all(protocol, run), key: stored}, run, store=VIOLATIONS)
         keep_uncovered_run(protocol, saved.model, saved.shows, text)
+
+
+def _summarize(violation: Violation) -> Violation:
+    """Drop the explanation. It can cite lines, and an entry that does so would not outlast a new comment."""
+    return replace(violation, aftermath=())
 
 
 def _move_to_network(trace: Trace, network: Network) -> Trace | None:
@@ -110,11 +127,12 @@ def inherit_violations(protocol: Protocol, run: RunContext) -> None:
     """Store the counterexamples of the file's earlier versions that the spec still has."""
     if may_reuse(run):
         with suppress(OutOfTimeError):  # The runs stay for the next command, and this one has no time to pass the spec.
-            for trace in replay_uncovered_runs(protocol, _recall_all(protocol, run).values(), run.check):
+            current = [stored.text for stored in _recall_all(protocol, run).values()]
+            for trace in replay_uncovered_runs(protocol, current, run):
                 save_violation(protocol, trace, run)
 
 
-def _recall_all(protocol: Protocol, run: RunContext) -> dict[tuple[bool, tuple[int, ...], str], str]:
+def _recall_all(protocol: Protocol, run: RunContext) -> dict[tuple[bool, tuple[int, ...], str], _StoredRun]:
     return recall(protocol, run, store=VIOLATIONS) or {}
 
 
@@ -140,11 +158,29 @@ def iter_violations(
     from oneleader.modelcheck.proof.trusted.scope import expand_size  # It is slow to import.
 
     inherit_violations(protocol, run)
-    for (is_liveness, counts, _), text in sorted(_recall_all(protocol, run).items()):
+    for (is_liveness, counts, _), stored in sorted(_recall_all(protocol, run).items(), key=itemgetter(0)):
         has_size = any(size is None or expand_size(protocol, size) == counts for size in sizes)
         if has_size and (with_liveness or not is_liveness):
             with suppress(InvalidViolationError):
-                yield replay_violation(text, protocol, with_liveness=is_liveness)
+                yield _replay_stored(stored, protocol, run)
+
+
+def _replay_stored(stored: _StoredRun, protocol: Protocol, run: RunContext) -> Trace:
+    """Replay a run of this very spec. It stays a violation if confirming its future takes too long."""
+    from oneleader.modelcheck.liveness.errors import TooManyStatesError
+    from oneleader.modelcheck.replay.run import ReplayError, UnconfirmedViolationError, replay, replay_steps
+
+    saved = _read_violation(stored.text, protocol, with_liveness=stored.liveness is not None)
+    try:
+        return replay(saved, run.within_cpu(budgets.REPLAY_SECONDS).check)
+    except UnconfirmedViolationError as error:
+        if not isinstance(error.cause, TooManyStatesError):
+            raise InvalidViolationError(str(error)) from None
+        return replace(error.trace, violation=stored.liveness)
+    except OutOfTimeError:
+        return replace(replay_steps(saved), violation=stored.liveness)
+    except ReplayError as error:
+        raise InvalidViolationError(str(error)) from None
 
 
 def is_liveness_violation(trace: Trace) -> bool:

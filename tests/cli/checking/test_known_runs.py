@@ -6,8 +6,18 @@ import pytest
 
 from oneleader import api
 from oneleader.cli.checking import last_counterexample
-from oneleader.modelcheck.base.run import DEFAULT_RUN
-from oneleader.modelcheck.proof.explain.saved_violations import VIOLATIONS, load_violation, may_have_violations
+from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError
+from oneleader.modelcheck.liveness.counterexamples import replay
+from oneleader.modelcheck.liveness.counterexamples.dead_end_check import DeadEndCheck
+from oneleader.modelcheck.proof.explain.saved_violations import (
+    VIOLATIONS,
+    load_violation,
+    may_have_violations,
+    write_violation,
+)
+from oneleader.modelcheck.replay.run import replay as replay_saved
+from oneleader.modelcheck.replay.trace_file import read_trace
 from tests.cli.elections import TINY_BROKEN
 from tests.support.commands import HOLDS, VIOLATED, run_cli
 
@@ -250,6 +260,51 @@ def test_run_outlasts_another_file_of_that_name_a_renamed_step_and_a_time_limit(
     assert load_violation(load_edit(path, LATE.replace("action add", "action bump")), [None], DEFAULT_RUN) is None
     assert load_violation(load_edit(path, fixed), [None], DEFAULT_RUN.until(0.0)) is None
     assert load_violation(load_edit(path, LATE.replace(*UNRELATED)), [None], DEFAULT_RUN) is not None
+
+
+@pytest.mark.parametrize("claim", ["recovers ends:", "recovers ends with a quorum:"])
+def test_fixed_dead_end_is_forgotten_without_a_search(claim, tmp_path, monkeypatch, caplog):
+    text = SPECS["dead end"][0].replace("recovers ends:", claim)
+    assert api.check(load_edit(tmp_path / "my.elect", text), within=LARGE).exit_status == VIOLATED
+    monkeypatch.setattr(replay, "_explore_suffix", lambda *_: pytest.fail("the states were searched"))
+    fixed = load_edit(tmp_path / "my.elect", text.replace("!= 4", "!= 9"))
+    assert load_violation(fixed, [None], DEFAULT_RUN, with_liveness=True) is None
+    assert not may_have_violations(fixed, DEFAULT_RUN)
+    assert not caplog.records
+
+
+@pytest.mark.parametrize("name", ["safety", "dead end"])
+def test_undecided_run_is_kept_and_named_until_a_check_covers_it(name, tmp_path, monkeypatch, caplog):
+    text, within = SPECS[name]
+    assert api.check(load_edit(tmp_path / "my.elect", text), within=within).exit_status == VIOLATED
+    monkeypatch.setattr(budgets, "REPLAY_SECONDS", 0.0)
+    edited = load_edit(tmp_path / "my.elect", text.replace(*UNRELATED))
+    for _ in range(2):
+        assert load_violation(edited, [None], DEFAULT_RUN, with_liveness=True) is None
+    assert may_have_violations(edited, DEFAULT_RUN)
+    (warning,) = caplog.messages
+    covered = load_edit(tmp_path / "my.elect", f"{edited.source.text}check more: {warning.rpartition(': ')[2]}\n")
+    assert load_violation(covered, [None], DEFAULT_RUN, with_liveness=True) is None
+    assert not may_have_violations(covered, DEFAULT_RUN)
+    assert api.check(covered).exit_status == VIOLATED
+
+
+def test_search_of_a_replay_obeys_its_limit():
+    text, within = SPECS["dead end"]
+    protocol = api.parse(text)
+    saved = read_trace(write_violation(api.check(protocol, within=within).counterexample.trace), protocol)
+    with pytest.raises(OutOfTimeError):
+        replay_saved(saved, DEFAULT_RUN.until(0.0).check)
+
+
+@pytest.mark.parametrize(("module", "limit"), [(budgets, "REPLAY_SECONDS"), (replay, "MAX_STATES")])
+def test_dead_end_of_the_same_spec_counts_if_its_replay_is_undecided(module, limit, monkeypatch):
+    text, within = SPECS["dead end"]
+    protocol = api.parse(text)
+    assert api.check(protocol, within=within).exit_status == VIOLATED
+    monkeypatch.setattr(module, limit, 0)
+    monkeypatch.setattr(DeadEndCheck, "is_unreachable", lambda *_: False)
+    assert load_violation(protocol, [None], DEFAULT_RUN, with_liveness=True).violation.property == "ends"
 
 
 def test_no_run_is_too_long_to_store():

@@ -183,8 +183,9 @@ def test_counterexample_to_stays_with_a_constant_replays(replay, tmp_path):
 def test_dead_end_is_fixed_only_if_the_goal_is_reached(replay, record):
     assert replay(STUCK, record(STUCK), declare("warm: bool = false")).returncode == FAILS
     assert replay(STUCK, record(STUCK), ("finish if phase == idle", "finish")).returncode == PASSES
-    slow_exit = append("action retry:\n    n := n + 1\n    if n == 90:\n        phase := done")
-    assert replay(STUCK, record(STUCK), declare("n: nat = 0"), slow_exit).returncode == UNKNOWN
+    for retries, status in ((90, PASSES), (10_000_000, UNKNOWN)):
+        slow_exit = append(f"action retry:\n    n := n + 1\n    if n == {retries}:\n        phase := done")
+        assert replay(STUCK, record(STUCK), declare("n: nat = 0"), slow_exit).returncode == status
 
 
 @needs_compiler
