@@ -7,9 +7,9 @@ first. Unlike with `flock`, a process that is paused in the middle of a write bl
 Whatever is created gets the permissions of the directory around it, and its owner and group where possible, so every
 user of that directory can use the record, whatever the umask. Both files are touched whenever the record is used.
 
-**Failure modes:** time is measured by the wall clock, so setting it forward ends a lease early. A new record
-takes its first token from that clock, so tokens keep rising if the files or their directory are deleted. Network file
-systems are not supported, because their clients cache directories.
+**Failure modes:** time is measured by the wall clock, so setting it forward ends a lease early. Every token is
+above that clock in microseconds, so tokens keep rising if the directory is deleted or restored from a copy. Network
+file systems are not supported, because their clients cache directories.
 """
 
 from __future__ import annotations
@@ -126,7 +126,7 @@ class FileRecord:
                     if text := value.read_text(encoding="utf-8", errors="replace"):
                         if time.time() - value.stat().st_mtime > TOUCH_INTERVAL_SECONDS:
                             _touch(heads[0], value)
-                        return Snapshot(text, time.time(), heads[0].stem, repair=repair)
+                        return Snapshot(text, time.time(), heads[0].stem, time.time_ns() // 1000, repair)
         if len(listings) > 1:
             raise UnavailableError(f"{self._path}: the record kept changing while it was read")
         if [path.suffix for path in listings.copy().pop()] == [".json"]:

@@ -57,6 +57,8 @@ def name() -> str:
 
 @pytest.fixture
 def first_token(file_url: str) -> int:
-    """The token of a first grant of the lock `a`. Each later grant adds one."""
-    with Lock(file_url, "a") as lease:
-        return lease.token
+    """The token of a first grant of the lock `a`. It is ahead of the clock, so each later grant adds one."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("time.time_ns", lambda: 2**62)
+        with Lock(file_url, "a") as lease:
+            return lease.token

@@ -31,7 +31,7 @@ def test_command_gets_token_and_its_status_is_returned(file_url: str, first_toke
     for arguments in ((file_url, "--name", "a b"), (f"{file_url}?lock=a+b",), (file_url, "--name", "a")):
         assert run_cli("run", *arguments, *append("$ONELEADER_TOKEN", 7), cwd=tmp_path).returncode == 7
     first, second, other = map(int, (tmp_path / "runs").read_text().split())
-    assert (second, other) == (first + 1, first_token + 1)
+    assert first < second and other == first_token + 1
 
 
 @pytest.mark.parametrize(("flags", "statuses"), [((), [7, 0, 0]), (("--at-least-once",), [7, 8, 0])])

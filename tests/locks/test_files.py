@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import re
 import shutil
@@ -53,16 +54,17 @@ def test_users_of_a_directory_share_its_locks(
     for user in (*users, users[0]):
         with start_python("-c", AS_USER, (reachable_directory / "new").as_uri(), str(user), str(0o077)) as process:
             tokens.append(int(process.stdout.read()))
-    assert [token - tokens[0] for token in tokens] == list(range(len(users) + 1))
+    assert tokens == sorted(set(tokens))
     assert all(path.stat().st_mode & ~mode & 0o077 == 0 for path in reachable_directory.rglob("*"))
 
 
-def test_every_use_makes_all_files_recent(file_url: str, first_token: int, tmp_path: Path) -> None:
+def test_every_use_makes_all_files_recent(file_url: str, tmp_path: Path) -> None:
     job = Once(file_url, "a", per="270000h")(lambda: True)
-    assert (acquire(file_url), job()) == (first_token + 1, True)
+    token = acquire(file_url)
+    assert job()
     for path in tmp_path.glob("locks/*/*"):
         os.utime(path, (0, 0))
-    assert (acquire(file_url), job()) == (first_token + 2, None)
+    assert acquire(file_url) > token and job() is None
     assert all(path.stat().st_mtime and path.stat().st_atime for path in tmp_path.glob("locks/*/*"))
 
 
@@ -76,13 +78,28 @@ def test_tokens_rise_after_a_cleaner_has_removed_every_file(file_url: str, tmp_p
     assert all(first < second < third for first, second, third in zip(*tokens, strict=True))
 
 
+def test_tokens_rise_after_the_directory_is_restored(file_url: str, tmp_path: Path) -> None:
+    job = Once(file_url, "a", per="270000h", guarantee="at-least-once")
+    tokens = []
+    for step in range(3):
+        if step == 1:
+            shutil.copytree(tmp_path / "locks", tmp_path / "backup")
+        elif step == 2:
+            shutil.rmtree(tmp_path / "locks")
+            shutil.copytree(tmp_path / "backup", tmp_path / "locks")
+        with contextlib.suppress(KeyError), job as claim:
+            tokens.append((acquire(file_url), claim.token))
+            raise KeyError
+    assert all(first < second < third for first, second, third in zip(*tokens, strict=True))
+
+
 def test_missing_head_is_repaired_by_the_command_in_the_error(file_url: str, tmp_path: Path) -> None:
     token = acquire(file_url)
     next(tmp_path.rglob("*.head")).unlink()
     with pytest.raises(RejectedError) as error:
         acquire(file_url)
     subprocess.run(re.search("`(.*)`", str(error.value))[1], shell=True, check=True)
-    assert acquire(file_url) == token + 1
+    assert acquire(file_url) > token
 
 
 def test_damaged_value_says_which_files_to_delete(file_url: str, tmp_path: Path) -> None:

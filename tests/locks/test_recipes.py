@@ -38,7 +38,7 @@ def test_lock_example_hands_over_on_sigterm_and_ends_cleanly_on_loss(file_url: s
         token = int(first.stdout.readline().split()[-1])
         with start_python("-c", program) as second:
             first.terminate()
-            assert int(second.stdout.readline().split()[-1]) == token + 1
+            assert int(second.stdout.readline().split()[-1]) > token
             (tmp_path / "locks").rename(tmp_path / "moved")
             assert second.stdout.read().endswith("no longer leading\n") and second.wait() == 0
 

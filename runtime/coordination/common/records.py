@@ -37,7 +37,7 @@ class Snapshot(NamedTuple):
     repair: str = "delete it"
     """How to repair the record if it is damaged."""
     restarted_at: float | None = None
-    """For a store that a restart can make lose writes, the Unix time at which it last started."""
+    """The Unix time of the last restart in which the store may have lost writes, if there was one."""
 
     def decode[ValueT](self, kind: type[ValueT]) -> ValueT:
         """Parse the record as JSON. An empty one gives the defaults. Raise `RejectedError` if it is damaged."""
@@ -104,6 +104,8 @@ class RecordLock:
         self._record = record
         self._me = secrets.token_hex(16)
         self._time_to_live = 0.0
+        self._min_token = 0
+        """The store's lower bound for a new token, as of the latest read."""
         self._waiting_since: float | None = None
         self._granted, self._released = -1, -1
         """The last token granted and the last one released. A released grant is never returned again."""
@@ -131,7 +133,7 @@ class RecordLock:
                 self._waiting_since = self._waiting_since or now
                 return None
             is_current = is_held and state.token > self._released
-            token = state.token if is_current else max(state.token, self._granted) + 1
+            token = state.token if is_current else max(state.token, self._granted, self._min_token) + 1
             return _LockState(
                 self._me,
                 token,
@@ -209,8 +211,8 @@ class RecordLock:
         """Apply `change` atomically and return its result. Nothing is written if that is None."""
         while True:
             snapshot = await self._record.read()
-            stored = snapshot.decode(_LockState) if snapshot.text else _LockState(token=snapshot.min_token)
-            state = change(stored, snapshot.now)
+            self._min_token = snapshot.min_token
+            state = change(snapshot.decode(_LockState), snapshot.now)
             if state is None or await self._record.swap(snapshot, msgspec.json.encode(state).decode()):
                 return state
 
