@@ -16,7 +16,7 @@ from bench.support.servers import RedisServer, Server
 from oneleader import Lock, LockLostError, Once, RejectedError
 from oneleader.locks.redis_claims import RedisRecord
 from oneleader.runtime.coordination.addresses import service_at
-from oneleader.runtime.coordination.drivers.redis_server import Endpoint
+from oneleader.runtime.coordination.drivers.redis_server import DURABLE_SETTINGS, Endpoint
 from oneleader.runtime.coordination.redis import MAX_RENEWAL_INTERVAL_SECONDS, MIN_RESTART_WAIT_SECONDS, RedisLock
 from oneleader.runtime.transport.addresses import Address
 from tests.locks.stores_support import start_python
@@ -96,6 +96,25 @@ def test_at_most_once_job_refuses_a_slot_that_a_restart_may_have_lost(server: Se
     assert run(slot, "at-least-once") is not None
     assert run(slot) is None
     assert run(datetime.now(UTC) + timedelta(seconds=2)) is not None
+
+
+@pytest.mark.parametrize("has_snapshot", [False, True])
+def test_slot_stays_refused_when_the_server_is_made_durable(server: Server, has_snapshot: bool) -> None:
+    def run(name: str) -> bool | None:
+        return Once(f"redis://{server.hosts}", name, per="1h", at=NOON)(lambda: True)()
+
+    forget_everything(server)
+    with pytest.raises(RejectedError, match="may have run already"):
+        run("a")
+    with redis.Redis(port=server.port, host="127.0.0.1") as client:
+        if has_snapshot:
+            client.set("oneleader:job:", "1+")  # as it was noted before the restart
+        for setting in DURABLE_SETTINGS.items():
+            client.config_set(*setting)
+        client.client_kill_filter(_type="normal", skipme=True)
+    for name in "ab":
+        with pytest.raises(RejectedError, match="may have run already"):
+            run(name)
 
 
 def test_restart_may_have_lost_the_claim_of_a_replica_with_other_time_zone_data(server: Server) -> None:
