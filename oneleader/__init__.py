@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from oneleader.locks.claim_client import ClaimLostError as ClaimLostError
     from oneleader.locks.claim_client import ClockSkewError as ClockSkewError
     from oneleader.locks.jobs import Claim as Claim
+    from oneleader.locks.jobs import JobSkippedError as JobSkippedError
     from oneleader.locks.jobs import Once as Once
     from oneleader.locks.jobs import Skip as Skip
     from oneleader.locks.lock import Lease as Lease
@@ -42,6 +43,7 @@ _EXPORTS = {
     "ClockSkewError": "oneleader.locks.claim_client",
     "ConfigError": "oneleader.runtime.configuration.reading",
     "Election": "oneleader.generated.production",
+    "JobSkippedError": "oneleader.locks.jobs",
     "Leading": "oneleader.runtime.hosting.threads",
     "Lease": "oneleader.locks.lock",
     "Lock": "oneleader.locks.lock",

@@ -5,8 +5,10 @@ from __future__ import annotations
 import os
 import sys
 import threading
+from collections.abc import Callable
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from dataclasses import dataclass
-from types import FrameType
+from types import FrameType, TracebackType
 
 from oneleader.locks.reentry import find_current_task
 
@@ -56,6 +58,46 @@ class OpenBlocks[ValueT]:
         block = (matches or blocks)[0]
         self._blocks.remove(block)
         return block.value
+
+
+class SharedContext[ValueT]:
+    """A context manager that threads and tasks may share, because it opens a new one for each block."""
+
+    def __init__(
+        self,
+        description: str,
+        open_block: Callable[[], AbstractContextManager[ValueT]],
+        open_async_block: Callable[[], AbstractAsyncContextManager[ValueT]],
+    ) -> None:
+        self._description = description
+        self._open_block = open_block
+        self._open_async_block = open_async_block
+        self._blocks: OpenBlocks[AbstractContextManager[ValueT]] = OpenBlocks()
+        self._async_blocks: OpenBlocks[AbstractAsyncContextManager[ValueT]] = OpenBlocks()
+
+    def __enter__(self) -> ValueT:
+        self._blocks.require_not_entered(self._description)
+        block = self._open_block()
+        value = block.__enter__()
+        self._blocks.add(block)
+        return value
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self._blocks.pop().__exit__(kind, error, trace)
+
+    async def __aenter__(self) -> ValueT:
+        self._async_blocks.require_not_entered(self._description)
+        block = self._open_async_block()
+        value = await block.__aenter__()
+        self._async_blocks.add(block)
+        return value
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        await self._async_blocks.pop().__aexit__(kind, error, trace)
 
 
 def _identify_caller() -> object:

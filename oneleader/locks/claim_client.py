@@ -26,9 +26,9 @@ MAX_CLOCK_LEAD_SECONDS = 60.0
 RENEWALS_PER_TTL = 5
 MAX_POLL_INTERVAL_SECONDS = 1.0
 MAY_BE_FORGOTTEN = (
-    "the store started after this slot may have begun, and is not known to keep claims across a restart, so the job "
+    "the store started after this slot may have begun, and was not known to keep claims across a restart, so the job "
     "may have run already. Later slots are not affected. If the job may repeat, use the guarantee at-least-once. "
-    "Otherwise, make the store durable"
+    "Otherwise, make the store durable before its next restart. This slot then stays refused"
 )
 
 Change = Callable[[JobClaims, float], JobClaims | None]
@@ -69,6 +69,8 @@ class ClaimRequest:
     slack: ZoneSlack | None = None
     only_reads: bool = False
     """Whether to only look for a legacy claim. Without one, the result is `SlotStatus.FREE`."""
+    classes: str = ""
+    """The digest of the classes that `job` omits. If other classes have the slot, the result is `SlotStatus.FREE`."""
 
     @property
     def slot(self) -> int:
@@ -95,7 +97,7 @@ class ClaimClient(Keeper[int | SlotStatus]):
         """Whether the job's own transaction has committed."""
         self.completion_error: Exception | None = None
         self._calls = Calls(compute_call_timeout(request.ttl))
-        self._me = create_owner("" if request.slack is None else request.slack.calendar)
+        self._me = create_owner("" if request.slack is None else request.slack.calendar, request.classes)
         self._token: int | None = None
         """The token of the claim that was written last, whether or not the store has acknowledged it."""
         self._is_bound = False
@@ -156,8 +158,11 @@ class ClaimClient(Keeper[int | SlotStatus]):
                 claims = claims.select_legacy_claims()
             if (slack := request.slack) is not None:
                 self.slot = claims.find_shifted_slot(request.slot, slack.calendar, slack.max_shift_ms)
-            status = claims.get_status(self.slot, self._me, now, exclusive=request.exclusive)
+            relevant = claims.select_classes(request.classes) if request.classes else claims
+            status = relevant.get_status(self.slot, self._me, now, exclusive=request.exclusive)
             self._token = None
+            if self.slot in claims.slots and self.slot not in relevant.slots:
+                return None
             if status is SlotStatus.OWNED:
                 # A write that can be read may not have reached the disk or the standby. Only a reply shows that.
                 self._token = claims.slots[self.slot].token

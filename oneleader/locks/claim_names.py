@@ -10,6 +10,10 @@ A call claims both, because a store may hold claims of either format. Format 1 s
 functions that differ in both their own names and those of their parameters share no claim. A call also reads the names
 that format 1 gave it before its last optional parameters were added.
 
+Neither format holds the classes of records and enum members. A call that has some also claims both names with the
+suffix `:CLASSES`, a digest of their names. It notes that digest in its claims without the suffix, which then keep out
+every call except one with another digest.
+
 The value of `key` is claimed as `JOB:key:DIGEST`, so that it is never mistaken for the arguments of another call.
 """
 
@@ -40,6 +44,10 @@ class ClaimNames(NamedTuple):
     """Only legacy claims count under these, because any other claim also has a name in format 2."""
     inexact: Sequence[str] = ()
     """The names that a call with other parameters can have too."""
+    classes: str = ""
+    """The digest of the classes among the arguments, if there are any."""
+    classless: Sequence[str] = ()
+    """The names that a call with equal values of other classes has too."""
 
 
 class CallNamer:
@@ -65,16 +73,24 @@ class CallNamer:
         self._job, self._by_arguments, self._key = job, by_arguments, key
         self._parameters = [parameter for name, parameter in signature.parameters.items() if name in selected]
         self._function_name = _name_function(function)
+        self._modules: dict[str, str] = {}
+        """The module of each class that an argument has had, by the name of the class."""
 
     def name_call(self, arguments: Mapping[str, Any], args: Sequence[Any], kwargs: Mapping[str, Any]) -> ClaimNames:
         """Return the names of a call, whose `arguments` include the defaults. Raise `TypeError` if one is not plain."""
         claimed: list[str] = []
         read: list[str] = []
         inexact: list[str] = []
+        classless: Sequence[str] = ()
+        classes = ""
         if self._by_arguments:
             with _explain_errors("by_arguments", "list only parameters with plain values, such as ['customer_id']"):
                 claimed, read = self._name_by_arguments(arguments)
+                classes = self._hash_classes(arguments)
             inexact = [*read, *claimed[1:]]
+            if classes:
+                classless = claimed
+                claimed = [*classless, *(f"{name}:{classes}" for name in classless)]
         if self._key is not None:
             key = self._key(*args, **kwargs)
             if key is None:
@@ -82,7 +98,7 @@ class CallNamer:
             with _explain_errors("key", "return a plain value, such as an ID, or a tuple such as ('user', 7)"):
                 _reject_objects(key)
                 claimed.append(self._format_name(KEY_NAMESPACE, enumerate(key if isinstance(key, tuple) else (key,))))
-        return ClaimNames(list(dict.fromkeys(claimed)) or [self._job], read, inexact)
+        return ClaimNames(list(dict.fromkeys(claimed)) or [self._job], read, inexact, classes, classless)
 
     def _name_by_arguments(self, arguments: Mapping[str, Any]) -> tuple[list[str], list[str]]:
         omitted = [each.name for each in self._parameters if _equals_default(arguments[each.name], each)]
@@ -94,6 +110,23 @@ class CallNamer:
             with contextlib.suppress(TypeError, ValueError):  # a default that format 1 cannot express
                 old_names.append(f"{self._job}:{_hash_json(kept)}" if kept else self._job)
         return [*old_names[:1], name], old_names[1:]
+
+    def _hash_classes(self, arguments: Mapping[str, Any]) -> str:
+        """Return a digest of the names of the arguments' classes. It omits their modules, so that a class can move."""
+        omitted = [
+            each.name
+            for each in self._parameters
+            if _equals_default(value := arguments[each.name], each)
+            and (value is each.default or _list_classes(value) == _list_classes(each.default))
+        ]
+        names: dict[str, list[str]] = {}
+        for parameter, label, value in self._label_values(arguments):
+            for kind in () if parameter in omitted else _list_classes(value):
+                name = kind.__qualname__
+                if (module := self._modules.setdefault(name, kind.__module__)) != kind.__module__:
+                    raise TypeError(f"{kind.__module__}.{name} is indistinguishable from {module}.{name}")
+                names.setdefault(repr(label), []).append(name)
+        return _hash_json(names)[:16] if names else ""
 
     def _label_values(self, arguments: Mapping[str, Any]) -> Iterator[tuple[str, int | str, object]]:
         """Yield each value with its parameter and a label, which is its position if it has a stable one."""
@@ -135,12 +168,38 @@ def _reject_objects(key: object) -> None:
 
     Hashing the name of the class instead would run the job again when the class is renamed.
     """
-    is_record = dataclasses.is_dataclass(key) or isinstance(key, msgspec.Struct) or hasattr(key, "__attrs_attrs__")
-    if is_record or (isinstance(key, Enum) and not isinstance(key, int | float | str)):
+    if _list_fields(key) is not None or (isinstance(key, Enum) and not isinstance(key, int | float | str)):
         raise TypeError(f"an instance of {type(key).__name__} is indistinguishable from one of another class")
     if isinstance(key, dict | list | tuple | set | frozenset):
         for part in key.items() if isinstance(key, dict) else key:
             _reject_objects(part)
+
+
+def _list_fields(value: Any) -> Sequence[str] | None:
+    """Return the names of the fields of a dataclass or a similar record, or None for any other value."""
+    if dataclasses.is_dataclass(value):
+        return [field.name for field in dataclasses.fields(value)]
+    if isinstance(value, msgspec.Struct):
+        return value.__struct_fields__
+    return [field.name for field in value.__attrs_attrs__] if hasattr(value, "__attrs_attrs__") else None
+
+
+def _list_classes(value: object) -> list[type]:
+    """Return the classes of the records, named tuples and enum members in a value, in the same order for equal ones."""
+    own = [type(value)] if isinstance(value, Enum) or hasattr(value, "_fields") else []
+    parts: Iterable[object] = ()
+    if (fields := _list_fields(value)) is not None:
+        own = [type(value)]
+        parts = [getattr(value, name, None) for name in sorted(fields)]
+    elif isinstance(value, list | tuple):
+        parts = value
+    elif isinstance(value, dict | set | frozenset):
+        parts = sorted(value.items() if isinstance(value, dict) else value, key=_compute_sort_key)
+    return [*own, *(kind for part in parts for kind in _list_classes(part))]
+
+
+def _compute_sort_key(value: object) -> tuple[bytes, list[str]]:
+    return msgspec.json.encode(_normalize(value), order="sorted"), [kind.__qualname__ for kind in _list_classes(value)]
 
 
 def _hash_json(values: Mapping[str, Any]) -> str:

@@ -36,10 +36,15 @@ class SlotClaim(msgspec.Struct, frozen=True, array_like=True):
         _, separator, calendar = self.owner.partition(":")[0].partition(".")
         return calendar if separator else None
 
+    @property
+    def classes(self) -> str:
+        """The digest of the classes among the call's arguments. It is empty if there are none, or they are unknown."""
+        return self.owner.partition(":")[0].partition(".")[0].partition("-")[2]
 
-def create_owner(calendar: str) -> str:
-    """Return a unique ID for a call, a dot and `calendar`. Every release keeps this text when it rewrites a record."""
-    return f"{secrets.token_hex(8)}.{calendar}"
+
+def create_owner(calendar: str, classes: str = "") -> str:
+    """Return `ID.CALENDAR` or `ID-CLASSES.CALENDAR` for a call. Every release keeps it when it rewrites a record."""
+    return f"{secrets.token_hex(8)}{'-' if classes else ''}{classes}.{calendar}"
 
 
 class SlotStatus(Enum):
@@ -83,6 +88,10 @@ class JobClaims(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     def select_legacy_claims(self) -> JobClaims:
         """Return the record with only the legacy claims, which were stored without a calendar field."""
         return replace(self, slots={slot: claim for slot, claim in self.slots.items() if claim.calendar is None})
+
+    def select_classes(self, classes: str) -> JobClaims:
+        """Return the record without the claims of calls whose arguments are known to have other classes."""
+        return replace(self, slots={slot: each for slot, each in self.slots.items() if each.classes in ("", classes)})
 
     def raise_tokens(self, minimum: int) -> JobClaims:
         return replace(self, last_token=max(self.last_token, minimum))

@@ -64,7 +64,7 @@ def run_once(job: Once, command: Command) -> int:
     """Run a command if the current slot can be claimed, and return its exit status, or 0 if it is skipped."""
     supervisor = _Supervisor(command)
     try:
-        with supervisor.handle_signals(), job as claim:
+        with supervisor.handle_signals(), job.claim_or_none() as claim:
             if claim is not None:
                 variables = {"ONELEADER_TOKEN": str(claim.token), "ONELEADER_SLOT": claim.slot.isoformat()}
                 if status := supervisor.run(variables, lambda: math.inf):

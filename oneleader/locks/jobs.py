@@ -11,14 +11,13 @@ import time
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, tzinfo
-from types import TracebackType
 from typing import Any, Literal, get_args, overload
 
-from oneleader.locks.blocks import OpenBlocks
+from oneleader.locks.blocks import SharedContext
 from oneleader.locks.claim_chain import ClaimChain
 from oneleader.locks.claim_client import ClaimRequest
 from oneleader.locks.claim_names import CallNamer, ClaimNames
-from oneleader.locks.claims import SlotStatus
+from oneleader.locks.claims import MAX_CLAIMS, SlotStatus
 from oneleader.locks.durations import Duration, convert_to_seconds
 from oneleader.locks.lease_client import compute_call_timeout
 from oneleader.locks.lock import DEFAULT_TTL_SECONDS, MIN_TTL_SECONDS
@@ -29,6 +28,7 @@ from oneleader.locks.standing import get_standing
 from oneleader.runtime.coordination.addresses import ClientSettings
 from oneleader.runtime.coordination.common.records import Record
 from oneleader.runtime.coordination.file import FileRecord
+from oneleader.runtime.coordination.service import RejectedError
 from oneleader.runtime.coordination.urls import POSTGRESQL, CoordinationUrlError, parse_lock_url
 from oneleader.runtime.transport.tls import TlsFiles
 
@@ -36,14 +36,17 @@ log = logging.getLogger("oneleader")
 
 Guarantee = Literal["at-most-once", "at-least-once", "exactly-once"]
 DEFAULT_TIMEOUT_SECONDS = 30.0
-SkipReason = Literal["claimed", "running", "too-old"]
+SkipReason = Literal["claimed", "running"]
 SKIPS: Mapping[SlotStatus, tuple[SkipReason, int, str]] = {
     SlotStatus.COMPLETED: ("claimed", logging.INFO, "another call has claimed it"),
     SlotStatus.RUNNING: ("claimed", logging.INFO, "another call has claimed it"),
     SlotStatus.BLOCKED: ("running", logging.WARNING, "the run of another slot is still active"),
-    SlotStatus.REMOVED: ("too-old", logging.WARNING, "it is older than the claims that are kept. Check the clock"),
 }
 """The reason, log level and explanation for each status that skips a call."""
+TOO_OLD = (
+    f"a job remembers only its latest {MAX_CLAIMS} slots, so it is unknown whether this one has run. If this host's "
+    "clock is right and you want to run past slots, give that job another name, and run the oldest slot first"
+)
 SIMILAR_CALL = (
     "a call with equal values, but with other parameters or in another form, has claimed it. That is expected after a "
     "change of the function. If two different functions share the job's name, give each its own"
@@ -69,14 +72,29 @@ class Skip:
     job: str
     slot: datetime
     reason: SkipReason
-    """`claimed` if another call has the slot, `running` if another slot's run is active, or `too-old`."""
+    """`claimed` if another call has the slot, or `running` if another slot's run is active."""
 
 
-class Once:
+class JobSkippedError(Exception):
+    """A `with` block of `Once` did not run, because this call has no claim. `skip` says why."""
+
+    def __init__(self, skip: Skip) -> None:
+        super().__init__(skip)
+        self.skip = skip
+
+    def __str__(self) -> str:
+        cause = "another call has claimed it" if self.skip.reason == "claimed" else "another slot is still running"
+        return (
+            f"skipped the slot {self.skip.slot.isoformat()} of the job {self.skip.job!r}, because {cause}. Catch "
+            "JobSkippedError or, if the block tests its claim, write `with Once(...).claim_or_none() as claim`"
+        )
+
+
+class Once(SharedContext[Claim]):
     """A job that runs once per time slot. Use it as a decorator, or with `with` or `async with`.
 
     A decorated function returns None when it is skipped, and receives the `Claim` if it has a parameter called `claim`.
-    A `with` block always runs, and receives None instead of a `Claim` if it must skip the job.
+    A `with` statement gives its block the `Claim`, or raises `JobSkippedError`. See also `claim_or_none`.
 
     Args:
         url: A `postgresql://`, `redis://` or `file://` URL.
@@ -147,8 +165,9 @@ class Once:
         call_timeout = compute_call_timeout(self._ttl)
         self._settings = ClientSettings.from_url(parse_lock_url(url, name), name, call_timeout, tls, insecure)
         self._standing = get_standing(Once, url, name, tls)
-        self._blocks: OpenBlocks[contextlib.AbstractContextManager[Claim | None]] = OpenBlocks()
-        self._async_blocks: OpenBlocks[contextlib.AbstractAsyncContextManager[Claim | None]] = OpenBlocks()
+        description = f"the job {name!r}"
+        super().__init__(description, self._require_claim, self._require_claim_async)
+        self._optional = SharedContext(description, self._try_claim, self._try_claim_async)
         _create_record(self._settings, name)  # validates the URL without connecting
         if guarantee == "exactly-once" and (scheme := self._settings.parsed_url.scheme) not in POSTGRESQL:
             raise ValueError(f"guarantee: exactly-once needs a PostgreSQL transaction, which {scheme}:// cannot offer")
@@ -185,7 +204,7 @@ class Once:
         def run(*args: Any, **kwargs: Any) -> Any:
             names, call = bind(args, kwargs)
             with self._claim(names) as claim:
-                result = None if claim is None else call(claim)
+                result = None if isinstance(claim, Skip) else call(claim)
                 if inspect.iscoroutine(result):
                     result.close()
                     raise TypeError(
@@ -197,35 +216,39 @@ class Once:
         async def run_async(*args: Any, **kwargs: Any) -> Any:
             names, call = bind(args, kwargs)
             async with self._claim_async(names) as claim:
-                return None if claim is None else await call(claim)
+                return None if isinstance(claim, Skip) else await call(claim)
 
         wrapper = functools.update_wrapper(run_async if inspect.iscoroutinefunction(job) else run, job)
         wrapper.__dict__["__signature__"] = visible  # schedulers and web frameworks check the parameters
         return wrapper
 
-    def __enter__(self) -> Claim | None:
-        self._blocks.require_not_entered(f"the job {self.name!r}")
-        block = self._claim(self._name_block())
-        claim = block.__enter__()
-        self._blocks.add(block)
-        return claim
+    def claim_or_none(self) -> SharedContext[Claim | None]:
+        """Return a context manager whose block always runs, and receives None if it must skip the job."""
+        return self._optional
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        self._blocks.pop().__exit__(kind, error, trace)
+    @contextlib.contextmanager
+    def _require_claim(self) -> Iterator[Claim]:
+        with self._claim(self._name_block()) as outcome:
+            if isinstance(outcome, Skip):
+                raise JobSkippedError(outcome)
+            yield outcome
 
-    async def __aenter__(self) -> Claim | None:
-        self._async_blocks.require_not_entered(f"the job {self.name!r}")
-        block = self._claim_async(self._name_block())
-        claim = await block.__aenter__()
-        self._async_blocks.add(block)
-        return claim
+    @contextlib.asynccontextmanager
+    async def _require_claim_async(self) -> AsyncIterator[Claim]:
+        async with self._claim_async(self._name_block()) as outcome:
+            if isinstance(outcome, Skip):
+                raise JobSkippedError(outcome)
+            yield outcome
 
-    async def __aexit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        await self._async_blocks.pop().__aexit__(kind, error, trace)
+    @contextlib.contextmanager
+    def _try_claim(self) -> Iterator[Claim | None]:
+        with self._claim(self._name_block()) as outcome:
+            yield None if isinstance(outcome, Skip) else outcome
+
+    @contextlib.asynccontextmanager
+    async def _try_claim_async(self) -> AsyncIterator[Claim | None]:
+        async with self._claim_async(self._name_block()) as outcome:
+            yield None if isinstance(outcome, Skip) else outcome
 
     def _name_block(self) -> ClaimNames:
         if self._by_arguments or self._key is not None:
@@ -244,27 +267,32 @@ class Once:
     def _create_chain(self, names: ClaimNames, start: datetime) -> ClaimChain:
         is_final, slack = self._guarantee == "at-most-once", self._schedule.compute_zone_slack(start)
         request = ClaimRequest(self.name, start, is_final, self._skip_if_running, self._ttl, self._timeout, slack)
-        requests = [replace(request, job=name, only_reads=name in names.read) for name in (*names.read, *names.claimed)]
+        requests = [replace(request, job=name, only_reads=True) for name in names.read]
+        classes = dict.fromkeys(names.classless, names.classes)
+        requests += [replace(request, job=name, classes=classes.get(name, "")) for name in names.claimed]
         create_record = functools.partial(_create_record, self._settings)
         return ClaimChain(identify_store(self._settings.parsed_url), create_record, requests, self._standing)
 
-    def _report_skip(self, names: ClaimNames, request: ClaimRequest, status: SlotStatus) -> None:
+    def _report_skip(self, names: ClaimNames, request: ClaimRequest, status: SlotStatus) -> Skip:
+        if status is SlotStatus.REMOVED:
+            raise RejectedError(f"cannot claim {request}: {TOO_OLD}")
         reason, level, explanation = SKIPS[status]
         if reason == "claimed" and request.job in names.inexact:
             level, explanation = logging.WARNING, SIMILAR_CALL
         log.log(level, "skipped %s, because %s", request, explanation)
+        skip = Skip(request.job, request.start, reason)
         if self._on_skip is not None:
-            self._on_skip(Skip(request.job, request.start, reason))
+            self._on_skip(skip)
+        return skip
 
     @contextlib.contextmanager
-    def _claim(self, names: ClaimNames) -> Iterator[Claim | None]:
+    def _claim(self, names: ClaimNames) -> Iterator[Claim | Skip]:
         start, seconds_early = self._choose_slot()
         if seconds_early > 0:
             time.sleep(seconds_early)
         with self._create_chain(names, start) as chain:
             if chain.skipped is not None:
-                self._report_skip(names, *chain.skipped)
-                yield None
+                yield self._report_skip(names, *chain.skipped)
             elif self._guarantee == "exactly-once":
                 from oneleader.locks.transactions import complete_in_transaction
 
@@ -276,14 +304,13 @@ class Once:
         chain.require_completed()
 
     @contextlib.asynccontextmanager
-    async def _claim_async(self, names: ClaimNames) -> AsyncIterator[Claim | None]:
+    async def _claim_async(self, names: ClaimNames) -> AsyncIterator[Claim | Skip]:
         start, seconds_early = self._choose_slot()
         if seconds_early > 0:
             await asyncio.sleep(seconds_early)
         async with self._create_chain(names, start) as chain:
             if chain.skipped is not None:
-                self._report_skip(names, *chain.skipped)
-                yield None
+                yield self._report_skip(names, *chain.skipped)
             elif self._guarantee == "exactly-once":
                 from oneleader.locks.transactions import complete_in_async_transaction
 

@@ -46,7 +46,7 @@ def call_job(url: str, name: str, guarantee: str, slot: int) -> None:
     once = oneleader.Once(url, f"{name} {guarantee}", per=SLOT_SECONDS, at=at, guarantee=guarantee, ttl=TTL_SECONDS)
     record(event="called", **job)
     try:
-        with once as claim:
+        with once.claim_or_none() as claim:
             if claim is not None:
                 record(event="started", token=claim.token, **job)
                 if claim.connection is not None:

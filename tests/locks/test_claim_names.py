@@ -12,6 +12,7 @@ from datetime import UTC, datetime
 from decimal import Decimal
 from enum import Enum
 from http import HTTPStatus
+from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 import msgspec
@@ -138,6 +139,52 @@ class User:
 
 class Team(msgspec.Struct):
     id: int
+
+
+class Point(NamedTuple):
+    id: int
+
+
+class Size(NamedTuple):
+    id: int
+
+
+@pytest.mark.parametrize("guarantee", ["at-most-once", "at-least-once"])
+@pytest.mark.parametrize(
+    ("first", "second"),
+    [
+        (User(7), Team(7)),
+        (Point(7), Size(7)),
+        (Enum("Plan", "FREE").FREE, Enum("Region", "EU").EU),
+        ({"from": User(7), "to": Team(7)}, {"from": Team(7), "to": User(7)}),
+        (User([Team(7)]), User([User(7)])),
+    ],
+)
+def test_arguments_of_different_classes_both_run(file_url: str, guarantee: str, first: object, second: object) -> None:
+    once = create_once(file_url, guarantee=guarantee)
+    bill = once(define("app.bill", lambda who: True))
+    assert [bill(first), bill(second), bill(first), bill(second)] == [True, True, None, None]
+    for edited in (define("app.charge", lambda who: True), define("app.bill", lambda client, at=Point(0): True)):
+        assert [once(edited)(first), once(edited)(second)] == [None, None]
+
+
+def test_argument_is_not_mistaken_for_a_default_of_another_class(file_url: str) -> None:
+    bill = create_once(file_url)(lambda plan, who=User(7): True)
+    assert [bill(Point(1)), bill(Point(1), Team(7)), bill(Point(1), User(7))] == [True, True, None]
+
+
+def test_claims_without_classes_exclude_those_with_classes(file_url: str) -> None:
+    """A dictionary has the names that earlier releases gave to a record."""
+    bill = create_once(file_url)(lambda who: True)
+    assert [bill({"id": 7}), bill(User(7)), bill(User(8)), bill({"id": 8})] == [True, None, True, None]
+
+
+def test_class_may_move_but_two_of_one_name_are_rejected(file_url: str) -> None:
+    moved = msgspec.defstruct("User", ["id"], module="accounts")
+    before, after = (create_once(file_url)(lambda who: True) for _ in range(2))
+    assert [before(User(7)), after(moved(7))] == [True, None]
+    with pytest.raises(TypeError, match=r"accounts\.User"):
+        before(moved(8))
 
 
 @pytest.mark.parametrize("key", [User(7), Team(7), Enum("Plan", "FREE").FREE, ("eu", [{"who": {User(7)}}])])

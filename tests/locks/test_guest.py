@@ -185,7 +185,7 @@ def test_forked_child_ends_nothing_of_its_parent(store: Store, name: str, guaran
             with pytest.raises(TimeoutError), Lock(store.url, name, timeout=0):
                 pytest.fail("the child released the lock")
         elif guarantee != "at-most-once":
-            with Once(store.url, name, per="1h", at=NOON, skip_if_running=True) as claim:
+            with Once(store.url, name, per="1h", at=NOON, skip_if_running=True).claim_or_none() as claim:
                 assert claim is None
         assert (process.communicate("\n")[1], process.wait()) == ("", 0)
 
@@ -274,7 +274,7 @@ def test_greenlets_exclude_each_other_and_a_busy_one_keeps_its_lock(store: Store
 import gevent
 tokens = []
 def hold():
-    with Lock(url, name) as lease, Once(url, name, per="270000h") as claim:
+    with Lock(url, name) as lease, Once(url, name, per="270000h").claim_or_none() as claim:
         assert asyncio._get_running_loop() is None
         tokens.append(lease.token)
         gevent.sleep(0.02)

@@ -163,7 +163,7 @@ def test_thread_waits_for_a_hold_that_another_thread_ends(
     at = datetime(2020, 1, 1, tzinfo=UTC)
     create: Callable[[], contextlib.AbstractContextManager[object]] = {
         "lock": lambda: Lock(file_url, "a"),
-        "job": lambda: Once(file_url, "a", per="1h", at=at, guarantee="at-least-once"),
+        "job": lambda: Once(file_url, "a", per="1h", at=at, guarantee="at-least-once").claim_or_none(),
     }[kind]
     first, second, stack, start = create(), create(), contextlib.ExitStack(), Keeper.start
     closer = threading.Thread(target=stack.close)

@@ -22,7 +22,7 @@ def take_lock(url: str, name: str, hour: int) -> int:
 
 
 def claim_slot(url: str, name: str, hour: int) -> int:
-    with Once(url, name, per="1h", at=datetime(2020, 1, 1, hour, tzinfo=UTC)) as claim:
+    with Once(url, name, per="1h", at=datetime(2020, 1, 1, hour, tzinfo=UTC)).claim_or_none() as claim:
         assert claim is not None
         return claim.token
 

@@ -15,7 +15,16 @@ from datetime import UTC, datetime, timedelta, timezone
 import psycopg
 import pytest
 
-from oneleader import Claim, ClaimLostError, ClockSkewError, Once, Skip, UnavailableError
+from oneleader import (
+    Claim,
+    ClaimLostError,
+    ClockSkewError,
+    JobSkippedError,
+    Once,
+    RejectedError,
+    Skip,
+    UnavailableError,
+)
 from oneleader.locks.claims import MAX_CLAIMS, JobClaims, SlotStatus
 from oneleader.runtime.coordination.common.records import Snapshot
 from oneleader.runtime.coordination.file import FileRecord
@@ -29,7 +38,7 @@ HOUR = timedelta(hours=1)
 
 
 def try_claim(url: str, name: str, at: datetime = NOON, **options: object) -> Claim | None:
-    with Once(url, name, per="1h", at=at, **options) as claim:
+    with Once(url, name, per="1h", at=at, **options).claim_or_none() as claim:
         return claim
 
 
@@ -53,10 +62,22 @@ def test_async_decorator_and_block_share_claims(store: Store, name: str) -> None
 
     async def scenario() -> None:
         assert sorted(await asyncio.gather(job(), job()), key=bool) == [None, "ran"]
-        async with once as claim:
+        async with once.claim_or_none() as claim:
             assert claim is None
+        with pytest.raises(JobSkippedError):
+            async with once:
+                pytest.fail("ran without a claim")
 
     asyncio.run(scenario())
+
+
+def test_block_without_a_claim_does_not_run(file_url: str) -> None:
+    once = Once(file_url, "a", per="1h", at=NOON)
+    with once as claim:
+        assert claim.slot == NOON
+    with pytest.raises(JobSkippedError, match="claim_or_none") as skipped, once:
+        pytest.fail("ran without a claim")
+    assert skipped.value.skip == Skip("a", NOON, "claimed")
 
 
 def test_slots_are_aligned_to_utc_and_jobs_are_independent(file_url: str) -> None:
@@ -64,8 +85,10 @@ def test_slots_are_aligned_to_utc_and_jobs_are_independent(file_url: str) -> Non
     first = try_claim(file_url, "a", local)
     assert first.slot == NOON
     assert try_claim(file_url, "a", NOON + HOUR - timedelta(microseconds=1)) is None
-    assert try_claim(file_url, "a", NOON + HOUR) == Claim(NOON + HOUR, first.token + 1)
-    assert try_claim(file_url, "a", NOON - HOUR) == Claim(NOON - HOUR, first.token + 2)
+    later = try_claim(file_url, "a", NOON + HOUR)
+    earlier = try_claim(file_url, "a", NOON - HOUR)
+    assert (later.slot, earlier.slot) == (NOON + HOUR, NOON - HOUR)
+    assert first.token < later.token < earlier.token
     assert try_claim(file_url, "b").slot == NOON
 
 
@@ -108,10 +131,13 @@ def test_removed_claims_do_not_reopen_their_slots() -> None:
     assert claims.complete(0, token=1) is None
 
 
-def test_store_keeps_watermark(store: Store, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_slot_below_the_watermark_is_refused(store: Store, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("oneleader.locks.claims.MAX_CLAIMS", 2)
     assert all(try_claim(store.url, name, NOON + number * HOUR) for number in range(4))
-    assert not any(try_claim(store.url, name, NOON + number * HOUR) for number in range(-1, 4))
+    assert not any(try_claim(store.url, name, NOON + number * HOUR) for number in (2, 3))
+    for number in (-1, 0, 1):
+        with pytest.raises(RejectedError, match="unknown whether"):
+            try_claim(store.url, name, NOON + number * HOUR)
 
 
 def test_stored_format_still_loads() -> None:

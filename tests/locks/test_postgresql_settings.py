@@ -69,7 +69,7 @@ def assert_usable(url: str, name: str = "é") -> None:
     """Check that concurrent clients get distinct tokens, and that one of them runs the job."""
 
     def work(_: int) -> tuple[int, bool]:
-        with exactly_once(url, name) as claim:
+        with exactly_once(url, name).claim_or_none() as claim:
             pass
         with Lock(url, name) as lease:
             return lease.token, claim is not None
@@ -223,7 +223,7 @@ def test_serializable_job_paused_at_its_commit_has_one_effect(
     execute(url, "CREATE TABLE effects (token bigint)")
     with start_python("-c", INTERRUPTED, url, moment) as owner:
         assert owner.stdout.readline() == "stopping\n"
-        with exactly_once(url) as claim:
+        with exactly_once(url).claim_or_none() as claim:
             if claim:
                 claim.connection.execute("INSERT INTO effects VALUES (%s)", [claim.token])
     (token,) = execute(url, "SELECT array_agg(token) FROM effects")

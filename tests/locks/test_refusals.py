@@ -69,10 +69,10 @@ def test_job_outlasts_a_brief_refusal(file_url: str, monkeypatch: pytest.MonkeyP
 
     monkeypatch.setattr(FileRecord, "read", refuse_or_read)
     job = Once(file_url, "reports", per="1h", at=datetime.now(UTC), guarantee="at-least-once")
-    with job as claim:
+    with job.claim_or_none() as claim:
         assert claim is not None
         refusals += [RejectedError("starting")] * 2
-    with job as claim:
+    with job.claim_or_none() as claim:
         assert claim is None and not refusals
 
 

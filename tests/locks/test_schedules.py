@@ -93,7 +93,7 @@ def test_job_that_apscheduler_fires_twice_runs_once(file_url: str, per: str) -> 
     now = datetime(2025, 10, 25, tzinfo=UTC)
     while (fired := trigger.get_next_fire_time(fired, now)).day < 28:
         now = fired.astimezone(UTC) + timedelta(seconds=1)
-        with Once(file_url, "a", per=per, timezone="Europe/Berlin", at=fired) as claim:
+        with Once(file_url, "a", per=per, timezone="Europe/Berlin", at=fired).claim_or_none() as claim:
             days += [claim.slot.day] if claim else []
     assert days == [25, 26, 27]
 
@@ -115,7 +115,9 @@ class ZoneVersion(tzinfo):
 
 def claim_slot(url: str, per: str, offset: int | None, at: str, **options: object) -> str | None:
     zone = None if offset is None else ZoneVersion(offset)
-    with Once(url, "a", per=per, timezone=zone, at=datetime.fromisoformat(f"2025-06-{at}Z"), **options) as claim:
+    with Once(
+        url, "a", per=per, timezone=zone, at=datetime.fromisoformat(f"2025-06-{at}Z"), **options
+    ).claim_or_none() as claim:
         return claim and claim.slot.isoformat(timespec="hours")
 
 
@@ -153,14 +155,16 @@ def test_claims_of_a_denser_schedule_are_not_taken_for_the_day(file_url: str) ->
 )
 def test_two_schedules_of_one_job_both_run(file_url: str, schedules: list[tuple[str, str | None]]) -> None:
     for day, (per, zone) in itertools.product((1, 2, 3), schedules):
-        with Once(file_url, "a", per=per, timezone=zone, at=datetime(2025, 12, day, 12, tzinfo=UTC)) as claim:
+        with Once(
+            file_url, "a", per=per, timezone=zone, at=datetime(2025, 12, day, 12, tzinfo=UTC)
+        ).claim_or_none() as claim:
             assert claim is not None
 
 
 def test_repeated_time_is_not_taken_for_a_shifted_slot(file_url: str) -> None:
     for hour in (4, 5):
         at = datetime(2025, 11, 2, hour, tzinfo=UTC)
-        with Once(file_url, "a", per="0 */12 * * *", timezone="America/Havana", at=at) as claim:
+        with Once(file_url, "a", per="0 */12 * * *", timezone="America/Havana", at=at).claim_or_none() as claim:
             assert claim is not None and claim.slot == at
 
 

@@ -30,7 +30,7 @@ def once(file_url: str, monkeypatch: pytest.MonkeyPatch) -> Once:
 
 
 def is_retried(url: str, at: datetime) -> bool:
-    with Once(url, "a", per="1h", at=at, guarantee="at-least-once") as claim:
+    with Once(url, "a", per="1h", at=at, guarantee="at-least-once").claim_or_none() as claim:
         return claim is not None
 
 
