@@ -73,7 +73,7 @@ def test_commit_may_take_longer_than_the_timeout(store: Store, name: str) -> Non
     with create_job(store.url, name, timeout=2) as claim:
         # The commit computes the rows of this cursor.
         claim.connection.execute("DECLARE slow CURSOR WITH HOLD FOR SELECT pg_sleep(5)")
-    with create_job(store.url, name, TIMEOUT_SECONDS) as repeated:
+    with create_job(store.url, name, TIMEOUT_SECONDS).claim_or_none() as repeated:
         assert repeated is None
 
 
@@ -87,7 +87,7 @@ def test_job_may_wait_for_a_server_that_does_not_read_its_data(store: Store, nam
         with claim.connection.cursor().copy("COPY copied FROM STDIN") as copy:
             for number in range(20_000):
                 copy.write_row((number, "x" * 1000))
-    with create_job(store.url, name, TIMEOUT_SECONDS) as repeated:
+    with create_job(store.url, name, TIMEOUT_SECONDS).claim_or_none() as repeated:
         assert repeated is None
 
 

@@ -5,6 +5,7 @@ They also continue from the data of every release.
 
 import contextlib
 import json
+import re
 import secrets
 import subprocess
 import sys
@@ -97,7 +98,10 @@ def start_client(store):
 
     def start(version, name):
         environment = make_environment(PYTHONPATH if version == __version__ else str(locate_programs()))
-        command = [sys.executable, str(PREVIOUS / "lock_client.py"), store.url, name]
+        program = (PREVIOUS / "lock_client.py").read_text(encoding="utf-8")
+        if version == __version__:  # The upgrade step for a block that tests its claim.
+            program = re.sub(r"(?m)(claim = blocks\.enter_context\(.*)\)$", r"\1.claim_or_none())", program)
+        command = [sys.executable, "-P", "-c", program, store.url, name]
         process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=environment)
         processes.enter_context(process)
         processes.callback(process.kill)
@@ -194,7 +198,7 @@ def test_stored_claims_by_key_and_with_tolerance_stay_completed(store, start_cli
     assert client("call-by-key 8 first") is not None
     slot = datetime.fromisoformat(store.recording["early_slot"])
     for at, is_completed in ((slot, True), (slot + timedelta(seconds=4), False)):
-        with Once(store.url, f"{store.recording['name']} early", per="4s", at=at) as claim:
+        with Once(store.url, f"{store.recording['name']} early", per="4s", at=at).claim_or_none() as claim:
             assert (claim is None) == is_completed
 
 
