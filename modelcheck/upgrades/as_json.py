@@ -20,6 +20,7 @@ from oneleader.modelcheck.render.json_parts import (
 )
 from oneleader.modelcheck.render.verdict_json import verdict_to_json
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
+from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, get_violated_property
 from oneleader.modelcheck.upgrades.proof import ProofAttempt
 from oneleader.modelcheck.upgrades.timing import list_differing_limits
@@ -64,6 +65,9 @@ class ClusterPart(Part):
     verdict: VerdictFile
     needs: Needs
     timing: Annotated[TimingPart | None, with_description("null unless both specs are timed.")]
+    tested: Annotated[
+        list[str] | UnsetType, with_description("The sizes that only random walks have covered, such as `5 nodes`.")
+    ] = UNSET
 
 
 class ProofPart(Part):
@@ -108,6 +112,13 @@ class UpgradeFile(Part):
     disjoint_quorums: Annotated[
         str | UnsetType, with_description("A cluster in which the specs have disjoint quorums, which is a violation.")
     ] = UNSET
+    unaccepted: Annotated[
+        list[str] | UnsetType,
+        with_description("The variables that an upgraded node discards without `--discard`, which is a violation."),
+    ] = UNSET
+    problem_of_new: Annotated[
+        str | UnsetType, with_description("A violation that the checks of the new spec alone have found.")
+    ] = UNSET
 
 
 def upgrade_to_json(upgrade: Upgrade) -> dict[str, Any]:
@@ -115,6 +126,8 @@ def upgrade_to_json(upgrade: Upgrade) -> dict[str, Any]:
     alone: Literal["old", "new"] | None = None
     if upgrade.violated_alone is not None:
         alone = "old" if upgrade.violated_alone is upgrade.old else "new"
+    elif upgrade.problem_of_new:
+        alone = "new"
     back, freely, stopped = (
         None if scenario is None else _convert_scenario(scenario, is_rollback=scenario is upgrade.back)
         for scenario in (upgrade.back, upgrade.freely, upgrade.stopped)
@@ -135,6 +148,8 @@ def upgrade_to_json(upgrade: Upgrade) -> dict[str, Any]:
             needs=convert_needs(upgrade.needs),
             not_generated=upgrade.obstacle,
             disjoint_quorums=upgrade.disjoint_quorums or UNSET,
+            unaccepted=list(upgrade.unaccepted) or UNSET,
+            problem_of_new=upgrade.problem_of_new or UNSET,
         )
     )
 
@@ -163,4 +178,5 @@ def _convert_scenario(scenario: ScenarioResult, *, is_rollback: bool = False) ->
         verdict_to_json(scenario.verdict),
         convert_needs(scenario.needs),
         timing,
+        tested=[describe_cluster(scenario.mixed.protocol, sizes) for sizes in scenario.tested],
     )

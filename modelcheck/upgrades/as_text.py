@@ -7,6 +7,7 @@ from typing import assert_never
 
 from oneleader.modelcheck.liveness.models.needs import Need, describe_needs
 from oneleader.modelcheck.liveness.results import LivenessResult
+from oneleader.modelcheck.render.columns import merge_sizes
 from oneleader.modelcheck.render.environment import state_faults
 from oneleader.modelcheck.render.facts import Fact
 from oneleader.modelcheck.render.labels import name_property
@@ -14,10 +15,11 @@ from oneleader.modelcheck.render.layout import join_words
 from oneleader.modelcheck.render.report import describe_bounds, describe_network
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import Answer, Exploration, collect_needs
+from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, get_violated_property
-from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD
+from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD, Sizes
 from oneleader.modelcheck.upgrades.shared_properties import list_shared_names
 from oneleader.modelcheck.upgrades.timing import describe_timing
 from oneleader.spec.analysis.constants import describe_assumptions
@@ -28,7 +30,8 @@ from oneleader.spec.analysis.upgrade import (
     find_constants,
     find_missing_confirmation,
     is_founded_anew,
-    list_discarded,
+    list_rollback_losses,
+    list_upgrade_losses,
 )
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.protocol import Protocol
@@ -82,12 +85,18 @@ def state_answer(upgrade: Upgrade, old: str, new: str) -> str:
         answer, needs = f"{known}; the time was up, so the answer for {real} is unknown", ()
     elif upgrade.has_lowest_bounds:
         answer += f"; there was time to check only {describe_bounds(upgrade.rolling.decisive.model)}"
+    elif upgrade.answer is Answer.HOLDS:
+        answer += f" ({describe_evidence(upgrade.scenarios[-1])})"
     limit = "; this is about the specs only, because no package can be generated" if upgrade.obstacle else ""
     losses = describe_discarded(upgrade.rolling.mixed.succession, has_rollback=upgrade.back is not None)
     return f"{old} -> {new}: {answer}{format_condition(needs)}{limit}{losses and '; '}{losses}"
 
 
 def _describe_answer(upgrade: Upgrade, old: str, new: str) -> str:
+    if upgrade.problem_of_new and upgrade.violated_scenario is None:
+        return f"unsafe: {new} is violated even without an upgrade"
+    if upgrade.unaccepted and upgrade.violated_scenario is not upgrade.rolling and not upgrade.disjoint_quorums:
+        return "unsafe, because stored data would be lost"
     if upgrade.is_cause_open and upgrade.violated_scenario is not None:
         name = name_property(get_violated_property(upgrade.violated_scenario))
         cause = f"{name} is violated, but the search of {old} alone did not finish, so the upgrade may not be the cause"
@@ -97,17 +106,34 @@ def _describe_answer(upgrade: Upgrade, old: str, new: str) -> str:
 
 def describe_discarded(change: SpecChange, *, has_rollback: bool) -> str:
     """Name the durable variables whose stored values are lost, or return an empty string."""
-    derived = {value.name for value in change.values}
-    # A rollback is expected to drop what the new spec has added, but not what it has taken over.
-    returning = [name for name in list_discarded(change.begun, change.forgotten, change) if name in derived]
     losses = {
-        "an upgraded node": list_discarded(change.forgotten, change.begun, change),
-        "a rollback": returning if has_rollback and change.forgotten else [],
+        "an upgraded node": list_upgrade_losses(change),
+        "a rollback": list_rollback_losses(change) if has_rollback else [],
     }
-    parts = [
-        f"{who} discards the stored {join_words(f'`{n}`' for n in names)}" for who, names in losses.items() if names
-    ]
-    return f"{', and '.join(parts)} (to carry a value over, pass --begin)" if parts else ""
+    return ", and ".join(f"{who} discards the stored {_quote_names(names)}" for who, names in losses.items() if names)
+
+
+def describe_unaccepted(names: Sequence[str]) -> str:
+    """Say how to keep stored values that an upgrade would discard, or how to accept their loss."""
+    options = " ".join(f"--discard {name}" for name in names)
+    return (
+        f"to keep the stored {_quote_names(names)}, pass --begin 'NEW_NAME = {names[0]}'; "
+        f"to accept the loss, pass {options}"
+    )
+
+
+def _quote_names(names: Sequence[str]) -> str:
+    return join_words(f"`{name}`" for name in names)
+
+
+def describe_evidence(result: ScenarioResult) -> str:
+    """Name the sizes for which a scenario was checked, and those for which it was only tested."""
+
+    def name(clusters: Sequence[Sizes]) -> str:
+        return " and with ".join(merge_sizes(describe_cluster(result.mixed.protocol, sizes) for sizes in clusters))
+
+    tested = f"; only tested with {name(result.tested)}" if result.tested else ""
+    return f"checked with {name(result.checked)}{tested}"
 
 
 def describe_safety(result: ScenarioResult, search: Exploration) -> str:
@@ -123,7 +149,13 @@ def describe_safety(result: ScenarioResult, search: Exploration) -> str:
 
 def explain_answer(upgrade: Upgrade, old: str, new: str) -> Iterator[str]:
     """Yield what is violated and what may help, or the steps of a full-cluster restart."""
-    if upgrade.disjoint_quorums:
+    if upgrade.problem_of_new:
+        yield upgrade.problem_of_new
+    if upgrade.unaccepted and upgrade.violated_scenario is not upgrade.rolling:
+        yield describe_unaccepted(upgrade.unaccepted)
+    if (upgrade.problem_of_new or upgrade.unaccepted) and upgrade.violated_scenario is None:
+        yield from filter(None, [upgrade.disjoint_quorums])
+    elif upgrade.disjoint_quorums:
         yield upgrade.disjoint_quorums
         yield "if your cluster has another size, pass it with --nodes; otherwise exclude this case with `assume`"
     elif upgrade.is_restart_only and not upgrade.is_cause_open:
@@ -204,8 +236,8 @@ def warn_about_left_out(upgrade: Upgrade) -> Iterator[str]:
 
 def list_warnings(upgrade: Upgrade) -> Iterator[str]:
     yield from warn_about_left_out(upgrade)
-    if upgrade.excluded_quorums:
-        yield f"this result is only for the chosen sizes: {upgrade.excluded_quorums}"
+    if reason := next(iter(upgrade.excluded_quorums.values()), None):
+        yield f"this result is only for the chosen sizes: {reason}"
 
 
 def describe_proof_attempt(upgrade: Upgrade) -> Iterator[str]:
@@ -231,11 +263,9 @@ def format_answer(upgrade: Upgrade, old: str, new: str) -> str:
     match upgrade.answer:
         case Answer.HOLDS:
             proved = "" if upgrade.proof is None else "; token safety is proved for any number of processes"
-            return (
-                "safe for a rolling upgrade"
-                + (" and rollback" if upgrade.back is not None else "")
-                + f", within the bounds{proved}"
-            )
+            is_lossless = not describe_discarded(upgrade.rolling.mixed.succession, has_rollback=True)
+            rollback = " and rollback" if upgrade.back is not None and is_lossless else ""
+            return f"safe for a rolling upgrade{rollback}, within the bounds{proved}"
         case Answer.UNKNOWN:
             return "unknown" if upgrade.proof is None else "safe within the bounds, but not proved"
         case Answer.VIOLATED:
@@ -264,6 +294,8 @@ def _describe_violation(upgrade: Upgrade, failing: ScenarioResult, old: str, new
         yield "after the run above, no leader can be elected"
     else:
         yield f"{name} is violated in the run above"
+    if failing.checked and failing.decisive.model.sizes not in failing.checked:
+        yield f"that run has {describe_sizes(failing.decisive.model)}; if your cluster has another size, pass --nodes"
     if upgrade.violated_alone is not None:
         yield f"fix {_name_violated_spec(upgrade, old, new)} first; `oneleader check` shows the violation"
         return
@@ -322,7 +354,7 @@ def _describe_durable_state(succession: SpecChange) -> str:
     derived = [name for _, name in succession.begun if name in initialized]
     parts += [f"derives {', '.join(derived)} from its old state"] if derived else []
     parts += [f"sets {', '.join(fresh)} to the initial value"] if fresh else []
-    discarded = list_discarded(succession.forgotten, succession.begun, succession)
+    discarded = list_upgrade_losses(succession)
     parts += [f"discards {', '.join(discarded)}"] if discarded else []
     return f"durable state: an upgraded node {'; '.join(parts)}"
 

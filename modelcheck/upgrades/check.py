@@ -7,10 +7,11 @@ after a restart. If the election of a leader needs an input, the result names it
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
-from dataclasses import replace
+from dataclasses import field, replace
 from functools import cache, partial
+from itertools import groupby
 
 from oneleader.modelcheck.analysis.reductions import REBASED
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
@@ -28,14 +29,16 @@ from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.upgrades.mixed_cluster import (
     SOMEBODY_CAN_LEAD,
     MixedCluster,
+    Sizes,
     World,
     build_mixed_cluster,
     has_bounds_above,
 )
 from oneleader.modelcheck.upgrades.proof import ProofAttempt
-from oneleader.modelcheck.upgrades.quorums import find_disjoint_quorums
+from oneleader.modelcheck.upgrades.quorums import find_disjoint_quorums, list_compared_sizes, map_disjoint_quorums
 from oneleader.modelcheck.upgrades.shared_properties import list_shared_names
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
+from oneleader.modelcheck.upgrades.walks import walk_sizes
 from oneleader.spec.analysis.upgrade import IncompatibleSpecsError
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
@@ -50,6 +53,16 @@ class ScenarioResult:
 
     mixed: MixedCluster
     verdict: Verdict
+    tested: tuple[Sizes, ...] = ()
+    """The sizes with which the random walks have found nothing, although no search has covered them."""
+    untested: Mapping[Sizes, str] = field(default_factory=dict)
+    """The sizes that may be upgraded, but have neither been searched nor walked, each with the reason."""
+
+    @property
+    def checked(self) -> tuple[Sizes, ...]:
+        """The sizes of the searches that hold."""
+        searches = self.verdict.explorations
+        return tuple(dict.fromkeys(search.model.sizes for search in searches if search.answer is Answer.HOLDS))
 
     @property
     def decisive(self) -> Exploration:
@@ -112,8 +125,12 @@ class Upgrade:
     """The properties of both specs that were not checked, because the old one violates them without an upgrade."""
     disjoint_quorums: str = ""
     """A cluster in which a quorum of the old spec and one of the new spec are disjoint, if the user may have it."""
-    excluded_quorums: str = ""
-    """Such a cluster among the sizes that the user has left out."""
+    excluded_quorums: Mapping[Sizes, str] = field(default_factory=dict)
+    """Such a cluster for each size that the searches have left out, because the user has chosen others."""
+    unaccepted: tuple[str, ...] = ()
+    """The durable variables whose stored values an upgraded node discards, although the user has not named them."""
+    problem_of_new: str = ""
+    """A violation that the checks of the new spec alone have found, and the command that shows it."""
     smaller: Upgrade | None = None
     """The results within the lowest bounds, if the time was up before those within the real ones."""
     has_lowest_bounds: bool = False
@@ -159,6 +176,8 @@ class Upgrade:
 
     @property
     def answer(self) -> Answer:
+        if self.problem_of_new or self.unaccepted:
+            return Answer.VIOLATED
         if self.is_cause_open and self.violated_scenario is not None:
             # Such a property is left out if the old spec violates it, and the upgrade may then be safe.
             shared = list_shared_names(self.old, self.new) - {SOMEBODY_CAN_LEAD}
@@ -179,6 +198,7 @@ class _Scenario:
 
     cluster: MixedCluster
     options: Options
+    sizes: tuple[Sizes, ...]
 
     def check(self, background: BackgroundExplorer | None = None) -> ScenarioResult:
         cluster = self.cluster
@@ -186,7 +206,14 @@ class _Scenario:
         verdict = run_check(
             cluster.protocol, cluster.check, self.options, reuse=is_reuse_enabled(), background=background
         )
-        return ScenarioResult(cluster, verdict)
+        result = ScenarioResult(cluster, verdict)
+        if result.answer is not Answer.HOLDS:
+            return result
+        verdict, untested = walk_sizes(cluster, verdict, self.sizes, self.options)
+        result = ScenarioResult(cluster, verdict, untested=untested)
+        if result.answer is not Answer.HOLDS:
+            return result
+        return replace(result, tested=tuple(item for item in self.sizes if item not in (*result.checked, *untested)))
 
 
 @contextmanager
@@ -270,10 +297,12 @@ def _compare_quorums(upgrade: Upgrade, world: World) -> Upgrade:
         return upgrade
     if world.within is None:
         return replace(upgrade, disjoint_quorums=find_disjoint_quorums(mixed))
-    chosen = find_disjoint_quorums(
-        mixed, (*(search.model for search in searches), *upgrade.rolling.verdict.skipped_models)
-    )
-    return replace(upgrade, disjoint_quorums=chosen, excluded_quorums="" if chosen else find_disjoint_quorums(mixed))
+    models = (*(search.model for search in searches), *upgrade.rolling.verdict.skipped_models)
+    if chosen := find_disjoint_quorums(mixed, models):
+        return replace(upgrade, disjoint_quorums=chosen)
+    others = dict.fromkeys((*list_compared_sizes(mixed, next(iter(world.sizes), None)), *world.sizes))
+    excluded = map_disjoint_quorums(mixed, [sizes for sizes in others if sizes not in upgrade.rolling.checked])
+    return replace(upgrade, excluded_quorums=excluded)
 
 
 def _check_scenarios(
@@ -293,7 +322,7 @@ def _check_scenarios(
     def plan(first: Protocol, second: Protocol, mode: UpgradeMode, claims: frozenset[str] = world.claims) -> _Scenario:
         cluster = build_mixed_cluster(first, second, replace(world, by_old=first is new, claims=claims), mode)
         prover = ScheduleProver(assumes_bounds=assumes_bounds, lemmas=cluster.lemmas)
-        return _Scenario(cluster, replace(options, recovery_prover=prover))
+        return _Scenario(cluster, replace(options, recovery_prover=prover), world.sizes)
 
     def check_scenario(first: Protocol, second: Protocol, mode: UpgradeMode, label: str) -> ScenarioResult:
         on_scenario(label)
@@ -331,6 +360,8 @@ def _check_scenarios(
         if freely and upgrade.answer is Answer.HOLDS:
             on_scenario("repeated upgrades and rollbacks")
             upgrade = replace(upgrade, freely=plan_repeated().check(background))
+    if (repeated := upgrade.freely) and repeated.trace and not _has_rollback(repeated.mixed, repeated.trace):
+        upgrade = Upgrade(old, new, repeated)  # The walks of the rolling upgrade have missed this run.
     if upgrade.violated_scenario is None:
         return upgrade
     upgrade = add_cause(upgrade, get_violated_property(upgrade.violated_scenario))
@@ -339,6 +370,17 @@ def _check_scenarios(
     if upgrade.rolling is upgrade.violated_scenario and len(new.kinds) == 1:
         upgrade = replace(upgrade, stopped=check_scenario(old, new, UpgradeMode.STOPPED, "full-cluster restart"))
     return upgrade
+
+
+def _has_rollback(cluster: MixedCluster, trace: Trace) -> bool:
+    """Return whether some process switches its spec more than once in a run."""
+    model = trace.model
+    for (kind, name), index in model.variable_index.items():
+        if name == cluster.names.runs:
+            histories = zip(*(state.processes[model.kind_index[kind]] for state in trace.states), strict=True)
+            if any(len(list(groupby(process.values[index] for process in history))) > 2 for history in histories):
+                return True
+    return False
 
 
 def get_violated_property(scenario: ScenarioResult) -> str:

@@ -56,6 +56,8 @@ from oneleader.spec.typechecking.overrides import check_from
 from oneleader.spec.typechecking.typecheck import check
 
 Item = syntax.Item
+Sizes = tuple[int, ...]
+"""The number of processes of each type of the new spec."""
 CHECK = "upgrade"
 CHANNEL = "channel"
 SOMEBODY_CAN_LEAD = "somebody_can_lead"
@@ -80,6 +82,8 @@ class World:
     """The properties of both specs to state for the mixed cluster."""
     max_bound: int | None = None
     """The most that the bounds of the first check may be. Constants keep theirs, and so all their values."""
+    sizes: tuple[Sizes, ...] = ()
+    """The clusters that may be upgraded. Random walks test them, whatever the sizes of the searches are."""
 
 
 @immutable

@@ -6,7 +6,7 @@ example, a majority meets every quorum of nodes with one or two votes each, unle
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import combinations
 
@@ -14,7 +14,7 @@ from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.semantics.initial_states import enumerate_given_values, find_given_values, sample_given_values
 from oneleader.modelcheck.semantics.model import Model, Name
 from oneleader.modelcheck.semantics.properties import is_quorum, meets_definition, quorum_definitions
-from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
+from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster, Sizes
 from oneleader.spec.analysis.own_quorum import QUORUM, find_local_quorum
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.instance import Caps
@@ -31,14 +31,12 @@ def find_disjoint_quorums(cluster: MixedCluster, models: Iterable[Model] | None 
 
     The clusters are those of the `models`, or else some of every size.
     """
-    old, new = cluster.succession.old, cluster.succession.new
-    if QUORUM not in cluster.renaming.called or find_local_quorum(old) or find_local_quorum(new):
+    if (kind := _find_voter_kind(cluster)) is None:
         return ""
+    if models is None:
+        models = (model for sizes in list_compared_sizes(cluster) for model in _iter_models(cluster.protocol, sizes))
     old_quorum = cluster.protocol.definition(cluster.renaming.called[QUORUM])
-    kind = kind_of(old_quorum.parameters[0].type)
-    if kind not in dict(quorum_definitions(_make_model(new, kind, 1))):
-        return ""
-    for model in _iter_models(cluster.protocol, kind) if models is None else models:
+    for model in models:
         everyone = frozenset(range(model.size(kind)))
         for some in (frozenset(group) for size in range(len(everyone) + 1) for group in combinations(everyone, size)):
             if meets_definition(model, old_quorum, some) and is_quorum(model, kind, everyone - some):
@@ -50,19 +48,40 @@ def find_disjoint_quorums(cluster: MixedCluster, models: Iterable[Model] | None 
     return ""
 
 
-def _iter_models(protocol: Protocol, kind: str) -> Iterator[Model]:
-    for size in SIZES:
-        model = _make_model(protocol, kind, size)
-        places = ((owner.name, variable.name) for owner in protocol.kinds for variable in owner.variables)
-        try:
-            assignments = enumerate_given_values(protocol, model.sizes, Caps(dict.fromkeys(places, size), {}, 0))
-        except SpecError:  # There are too many assignments, or none.
-            exists = find_given_values(protocol, model.sizes) is not None
-            assignments = list(sample_given_values(protocol, model.sizes, MAX_ASSIGNMENTS)) if exists else []
-        yield from (replace(model, given=given) for given in assignments[:: 1 + len(assignments) // MAX_ASSIGNMENTS])
+def map_disjoint_quorums(cluster: MixedCluster, clusters: Sequence[Sizes]) -> dict[Sizes, str]:
+    """Return the result of `find_disjoint_quorums` for each of the sizes that has one."""
+    found = {sizes: find_disjoint_quorums(cluster, _iter_models(cluster.protocol, sizes)) for sizes in clusters}
+    return {sizes: reason for sizes, reason in found.items() if reason}
 
 
-def _make_model(protocol: Protocol, kind: str, size: int) -> Model:
-    """Return a model with `size` processes of the type `kind`, and one of each other type."""
-    sizes = tuple(size if other.name == kind else 1 for other in protocol.kinds)
+def list_compared_sizes(cluster: MixedCluster, like: Sizes | None = None) -> list[Sizes]:
+    """Return a cluster for each number of voters. Each other process type has one process, or its number in `like`."""
+    if (kind := _find_voter_kind(cluster)) is None:
+        return []
+    kinds = cluster.protocol.kinds
+    counts = list(zip(kinds, like or (1,) * len(kinds), strict=True))
+    return [tuple(size if other.name == kind else count for other, count in counts) for size in SIZES]
+
+
+def _find_voter_kind(cluster: MixedCluster) -> str | None:
+    """Return the process type whose quorums the specs define differently, if they can be compared."""
+    old, new = cluster.succession.old, cluster.succession.new
+    if QUORUM not in cluster.renaming.called or find_local_quorum(old) or find_local_quorum(new):
+        return None
+    kind = kind_of(cluster.protocol.definition(cluster.renaming.called[QUORUM]).parameters[0].type)
+    return kind if kind in dict(quorum_definitions(_make_model(new, (1,) * len(new.kinds)))) else None
+
+
+def _iter_models(protocol: Protocol, sizes: Sizes) -> Iterator[Model]:
+    places = ((owner.name, variable.name) for owner in protocol.kinds for variable in owner.variables)
+    try:
+        assignments = enumerate_given_values(protocol, sizes, Caps(dict.fromkeys(places, max(sizes)), {}, 0))
+    except SpecError:  # There are too many assignments, or none.
+        exists = find_given_values(protocol, sizes) is not None
+        assignments = list(sample_given_values(protocol, sizes, MAX_ASSIGNMENTS)) if exists else []
+    model = _make_model(protocol, sizes)
+    yield from (replace(model, given=given) for given in assignments[:: 1 + len(assignments) // MAX_ASSIGNMENTS])
+
+
+def _make_model(protocol: Protocol, sizes: Sizes) -> Model:
     return Model(protocol, sizes, Caps({}, {}, 0), protocol.network, (), 1)

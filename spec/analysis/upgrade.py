@@ -152,11 +152,21 @@ def parse_initializers(texts: Iterable[str], old: Protocol, new: Protocol) -> tu
     return tuple(initializers)
 
 
-def list_discarded(removed: tuple[Place, ...], added: tuple[Place, ...], change: SpecChange) -> list[str]:
+def _list_discarded(removed: tuple[Place, ...], added: tuple[Place, ...], change: SpecChange) -> list[str]:
     """Return the `removed` variables from which no initializer of the `added` ones reads."""
     values = {item.name: item.value for item in change.values}
     read = {(kind, part.word.text) for kind, name in added for part in find_nodes(values.get(name, ()), syntax.NameOf)}
     return list(dict.fromkeys(name for kind, name in removed if (kind, name) not in read))
+
+
+def list_upgrade_losses(change: SpecChange) -> list[str]:
+    """Return the durable variables whose stored values an upgraded node discards."""
+    return _list_discarded(change.forgotten, change.begun, change)
+
+
+def list_rollback_losses(change: SpecChange) -> list[str]:
+    """Return the durable variables whose stored values a node discards when it returns to the old spec."""
+    return _list_discarded(change.begun, change.forgotten, change)
 
 
 def find_constants(protocol: Protocol) -> set[Place]:

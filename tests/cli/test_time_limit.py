@@ -165,8 +165,9 @@ def test_upgrade_is_not_blamed_if_there_is_no_time_for_the_old_spec(options, sta
 
         return original(*arguments, **options | {"on_scenario": delay})
 
-    Path("old.elect").write_text(STORING.replace("stored := true", "stored := false") + CLAIM)
-    Path("new.elect").write_text(STORING + CLAIM)
+    text = STORING + CLAIM + "assume alone: size(node) == 1\n"
+    Path("old.elect").write_text(text.replace("stored := true", "stored := false"))
+    Path("new.elect").write_text(text)
     monkeypatch.setattr(upgrade, "check_upgrade", check_upgrade)
     result = run_cli("upgrade", "old.elect", "new.elect", "--jobs", "1", *options)
     assert result.returncode == 3, result.stdout
@@ -296,6 +297,7 @@ def test_unfinished_check_does_not_claim_a_size_whose_links_were_too_short(is_in
 def test_interrupted_upgrade_does_not_pass_with_the_lowest_bounds(monkeypatch):
     Path("my.elect").write_text(SPEC.replace("2, 3 nodes, term <= 1", "2 nodes, term <= 2"))
     monkeypatch.setattr(conclusions, "wait_for_checks", lambda _: interrupt())
+    monkeypatch.setattr(upgrade, "_find_own_problem", lambda *_: "")  # Its searches would take the interrupt.
     result = run_cli("upgrade", "my.elect", "my.elect", "--no-back", "--jobs", "1")
     assert result.returncode == 3, result.stdout
 

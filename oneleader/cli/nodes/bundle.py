@@ -19,7 +19,7 @@ from oneleader.cli.nodes.generate import (
     warn_about_guarantees,
 )
 from oneleader.cli.nodes.preflight import print_warnings
-from oneleader.cli.nodes.upgrade_options import print_discarded, print_upgrade_advice
+from oneleader.cli.nodes.upgrade_options import print_upgrade_advice
 from oneleader.cli.options.nodes import BundleOptions
 from oneleader.cli.output.console import exit_on_error, fail, print_prose, read, require_output, write
 from oneleader.cli.output.file_sets import write_all
@@ -74,7 +74,6 @@ def run(request: BundleOptions) -> None:
     with announce(request, PROVING_GUARANTEES, known=[*warnings, f"{path} {ONLY_WRITTEN}"]):
         unmet = warn_about_guarantees(protocol, request.spec, is_upgrade=follows is not None, jobs=request.jobs)
     print_warnings([*unmet, *warnings])
-    print_discarded(predecessor, is_quiet=request.quiet)
 
 
 def _validate_wheel(wheel: Wheel) -> None:

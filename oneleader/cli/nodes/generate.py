@@ -15,12 +15,12 @@ from oneleader.cli.nodes import generate_tests
 from oneleader.cli.nodes.deployment import plan_deployment, require_deployment_folder
 from oneleader.cli.nodes.preflight import print_warnings, shrink_check, vet_or_exit
 from oneleader.cli.nodes.unattended import warn_about_requests
-from oneleader.cli.nodes.upgrade_options import VerifiedUpgrade, print_discarded, print_upgrade_advice, verify_upgrade
+from oneleader.cli.nodes.upgrade_options import VerifiedUpgrade, print_upgrade_advice, verify_upgrade
 from oneleader.cli.options.nodes import BundleOptions, GenerateOptions
 from oneleader.cli.output.console import exit_on_error, print_prose, read
 from oneleader.cli.output.file_sets import write_all
 from oneleader.cli.output.progress import progress_line
-from oneleader.cli.shared.nodes_option import resolve_rows
+from oneleader.cli.shared.nodes_option import resolve_deployed_sizes, resolve_rows
 from oneleader.cli.shared.resume import keep_results
 from oneleader.codegen.deployment.files import list_groups
 from oneleader.codegen.python.package import Follows
@@ -70,7 +70,6 @@ def run(request: GenerateOptions) -> None:
     with announce(request, PROVING_GUARANTEES, known=[*warnings, f"{request.out} {ONLY_WRITTEN}"]):
         unmet = warn_about_guarantees(protocol, request.spec, is_upgrade=follows is not None, jobs=request.jobs)
     print_warnings([*unmet, *warnings])
-    print_discarded(predecessor, is_quiet=request.quiet)
 
 
 @contextmanager
@@ -102,7 +101,8 @@ def vet_spec(protocol: Protocol, request: GenerateOptions | BundleOptions) -> tu
         )
     known = [*startup, *vetting.warnings]
     with print_if_interrupted([*known, NOTHING_WRITTEN]):
-        predecessor = verify_upgrade(request, protocol)
+        sizes = resolve_deployed_sizes(protocol, request.nodes) if request.upgrades else ()
+        predecessor = verify_upgrade(request, protocol, sizes)
     brief = next(map(shrink_check, protocol.checks), None)
     with announce(request, "checking which actions and inputs a recovery needs", known=[*known, NOTHING_WRITTEN]):
         requests = warn_about_requests(protocol, request.spec, brief, is_safe=vetting.is_safe, jobs=request.jobs)
@@ -113,7 +113,7 @@ def _iter_configured_sizes(protocol: Protocol, request: GenerateOptions | Bundle
     """Yield the clusters that the deployment files and the options of an upgrade describe."""
     if request.with_deployment is not None:
         yield tuple(group.count for group in list_groups(protocol, wheel_name(protocol)))
-    if request.upgrades is not None and (rows := resolve_rows(protocol, request.nodes, request.within)):
+    if request.upgrades is not None and (rows := request.within or resolve_rows(protocol, request.nodes, None)):
         with suppress(SpecError):  # The rows may bound variables of the old spec, so the upgrade validates them.
             yield from list_sizes(select_checks(protocol, (), rows))
 

@@ -7,7 +7,7 @@ import math
 import shlex
 import signal
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -16,6 +16,7 @@ from click.exceptions import Exit
 
 from oneleader.api.buildable import require_buildable
 from oneleader.api.errors import InputError
+from oneleader.api.vetting import vet
 from oneleader.cli.nodes.preflight import print_warnings
 from oneleader.cli.options.comparing import UpgradeOptions
 from oneleader.cli.output.console import (
@@ -32,7 +33,7 @@ from oneleader.cli.output.console import (
     write,
 )
 from oneleader.cli.output.saved_runs import save_mixed_run
-from oneleader.cli.shared.nodes_option import resolve_rows_for_both
+from oneleader.cli.shared.nodes_option import resolve_deployed_sizes, resolve_rows_for_both
 from oneleader.cli.shared.resume import open_run
 from oneleader.cli.shared.time_limit import format_continuation, get_default_seconds, is_plain
 from oneleader.modelcheck.base.budgets import CHECK_THRESHOLD_STATES
@@ -59,13 +60,21 @@ from oneleader.modelcheck.upgrades.summary import summarize_upgrade
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
 from oneleader.outputs import kinds
 from oneleader.spec.analysis.constants import find_constant_quorum
-from oneleader.spec.analysis.upgrade import IncompatibleSpecsError, SpecChange, compare_for_upgrade, parse_initializers
+from oneleader.spec.analysis.upgrade import (
+    IncompatibleSpecsError,
+    SpecChange,
+    compare_for_upgrade,
+    list_upgrade_losses,
+    parse_initializers,
+)
 from oneleader.spec.builtin import choose_display_names
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.typechecking.overrides import parse_faults, parse_network
 
-ARGUMENTS = ("old", "new", "begin", "back", "stop", "save")
+ARGUMENTS = ("old", "new", "begin", "discard", "back", "stop", "save")
 """The fields of the options that leave the default time limit in place, apart from those about the output."""
+VETTING_SHARE = 0.5
+"""The part of a time limit that the checks of the new spec alone may take."""
 
 
 def run(request: UpgradeOptions) -> None:
@@ -100,7 +109,16 @@ def _check_upgrade(
     if request.back and not request.stop and find_constant_quorum(new) is not None:
         # The rollback would otherwise be refused only after the first search.
         exit_if_incompatible(lambda: build_unchecked_cluster(new, old, world.begun))
-    if obstacle := _find_obstacle(change):
+    unaccepted = list_unaccepted(change, request.discard)
+    world = replace(world, sizes=resolve_deployed_sizes(new, request.nodes))
+    obstacle = _find_obstacle(change)
+    problem = ""
+    with exit_on_error():
+        try:
+            problem = _find_own_problem(new, request, options.run.take_share(VETTING_SHARE))
+        except InputError as error:
+            obstacle = obstacle or error.message
+    if obstacle:
         print_warnings([f"no package can be generated for this upgrade: {obstacle}"])
     with exit_on_error():
         if request.save is not None:
@@ -121,9 +139,9 @@ def _check_upgrade(
             on_scenario=context.report,
         )
         result = exit_if_incompatible(lambda: check_smallest_first(check, (old, new), world, options.run))
+        result = replace(result, obstacle=obstacle, unaccepted=unaccepted, problem_of_new=problem)
         is_out_of_time = (result.answer is Answer.UNKNOWN or result.is_cause_open) and options.run.is_expired
         continuation = _format_continuation(request) if is_out_of_time else ""
-        result = replace(result, obstacle=obstacle)
         if request.prove and result.answer is Answer.HOLDS:
             context.keep("upgrade", "the upgrade is safe within the bounds, but it is not proved")
             result = replace(
@@ -160,20 +178,21 @@ def show_summary(result: Upgrade, names: tuple[str, str], command: str = "", con
     print_verdict(summary.conclusion)
 
 
-def _list_begin_options(request: UpgradeOptions) -> list[str]:
-    return [word for value in request.begin for word in ("--begin", value)]
+def _list_state_options(request: UpgradeOptions) -> list[str]:
+    options = {"--begin": request.begin, "--discard": request.discard}
+    return [word for option, values in options.items() for value in values for word in (option, value)]
 
 
 def _format_continuation(request: UpgradeOptions) -> str:
     flags = [*(() if request.back else ("--no-back",)), *(("--stop",) if request.stop else ())]
-    words = "upgrade", request.old, request.new, *flags, *_list_begin_options(request)
+    words = "upgrade", request.old, request.new, *flags, *_list_state_options(request)
     return format_continuation(words, request.jobs) if is_plain(request, ARGUMENTS) else ""
 
 
 def _format_bundle_command(request: UpgradeOptions) -> str:
-    begin = _list_begin_options(request)
+    options = [*_list_state_options(request), *(("--nodes", request.nodes) if request.nodes else ())]
     return shlex.join(
-        ["oneleader", "bundle", str(request.new), "--upgrades", str(request.old), *begin, "--out", "dist"]
+        ["oneleader", "bundle", str(request.new), "--upgrades", str(request.old), *options, "--out", "dist"]
     )
 
 
@@ -183,6 +202,24 @@ def choose_search_options(world: World, context: RunContext, resume: Path | None
     context = context.limit_optimization(QUICKLY_COMPILED if world.within is None else OPTIMISED)
     choice = EngineOptions(reduced_after=CHECK_THRESHOLD_STATES) if resume is None else EngineOptions()
     return Options(Limits(context.jobs, seconds=seconds, run=context), choice, checkpoint_directory=resume)
+
+
+def list_unaccepted(change: SpecChange, accepted: Sequence[str]) -> tuple[str, ...]:
+    """Return the variables that an upgrade discards without `--discard`. Exit with status 2 if that names another."""
+    losses = list_upgrade_losses(change)
+    for name in accepted:
+        if name not in losses:
+            candidates = ", ".join(f"`{loss}`" for loss in losses) or "none"
+            fail(f"--discard: this upgrade does not discard `{name}`; candidates: {candidates}")
+    return tuple(name for name in losses if name not in accepted)
+
+
+def _find_own_problem(new: Protocol, request: UpgradeOptions, context: RunContext) -> str:
+    """Return the violation for which `bundle` would refuse the new spec, if any. Raises InputError."""
+    context.report(f"{new.name} alone")
+    vetting = vet(new, str(request.new), context)
+    print_warnings(vetting.warnings)
+    return vetting.problem if vetting.table.violations else ""
 
 
 def _find_obstacle(change: SpecChange) -> str:

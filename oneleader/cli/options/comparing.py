@@ -10,6 +10,7 @@ from oneleader.cli.options.builder import Option
 from oneleader.cli.options.shared import (
     PROGRESS,
     Begin,
+    Discard,
     Jobs,
     Nodes,
     Resume,
@@ -24,9 +25,9 @@ from oneleader.spec.immutable import immutable
 class UpgradeOptions:
     """Check a rolling upgrade from one spec to another.
 
-    The command model-checks a cluster in which each node runs either spec. If the upgrade is unsafe, it shows a
-    counterexample, and checks whether an upgrade with downtime is safe. Exit status: 0 safe within the bounds, 1
-    unsafe, 2 bad input or incompatible specs, 3 unknown.
+    The command model-checks a cluster in which each node runs either spec, and tests it with 3, 4 and 5 nodes or with
+    `--nodes`. If the upgrade is unsafe, it shows a counterexample, and checks whether an upgrade with downtime is safe.
+    Exit status: 0 safe within the bounds, 1 unsafe, 2 bad input or incompatible specs, 3 unknown.
 
     Examples:
       oneleader upgrade raft production
@@ -41,6 +42,7 @@ class UpgradeOptions:
         bool, Option("Check only an upgrade with downtime, in which all nodes stop before any of them starts again.")
     ] = False
     begin: Begin = ()
+    discard: Discard = ()
     nodes: Nodes = None
     within: Annotated[
         str | None,

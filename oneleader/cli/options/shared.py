@@ -220,6 +220,14 @@ Begin = Annotated[
         shown="the variable's initial value",
     ),
 ]
+Discard = Annotated[
+    tuple[str, ...],
+    Option(
+        "Accept that an upgrade discards the stored value of this durable variable (repeatable).",
+        metavar="NAME",
+        shown="none",
+    ),
+]
 Upgrades = Annotated[
     Path | None,
     Option(

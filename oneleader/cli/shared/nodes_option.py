@@ -10,6 +10,9 @@ from oneleader.spec.analysis.founders import FOUNDERS, find_founder_variables
 from oneleader.spec.configuration import format_bounds
 from oneleader.spec.lowering.resizing import resize_checks
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.typechecking.overrides import check_from
+
+USUAL_SIZES = "3,4,5"
 
 
 def resolve_rows(
@@ -38,8 +41,11 @@ def resolve_sizes(protocol: Protocol, nodes: str | None, within: str | None, *, 
 def resolve_rows_for_both(
     old: Protocol, new: Protocol, nodes: str | None, within: str | None
 ) -> str | tuple[str, ...] | None:
-    """Resolve the rows of a mixed cluster, which also needs bounds for the variables that only `old` has."""
-    rows = resolve_rows(new, nodes, within)
+    """Resolve the rows of a mixed cluster, which also needs bounds for the variables that only `old` has.
+
+    Beside `within`, `nodes` only selects the sizes that are tested.
+    """
+    rows = within or resolve_rows(new, nodes, None)
     if not isinstance(rows, tuple):
         return rows
     bounds = format_bounds(old, old.checks[0].rows[0]) if old.checks else []
@@ -52,6 +58,13 @@ def resolve_rows_for_both(
         return ", ".join([*parts, *(bound for bound in bounds if bound.partition(" <= ")[0] not in bounded)])
 
     return tuple(dict.fromkeys(map(adapt, rows)))
+
+
+def resolve_deployed_sizes(protocol: Protocol, nodes: str | None) -> tuple[tuple[int, ...], ...]:
+    """Return the clusters that `--nodes` selects, or the usual ones. Exit with status 2 on bad input."""
+    counts = _parse_counts(protocol, nodes or USUAL_SIZES, None, is_single=False)
+    rows = resize_checks(protocol, counts, protocol.checks, is_bounded=False)
+    return tuple(dict.fromkeys(check_from(row, protocol, "--nodes").rows[0].sizes[0] for row in rows))
 
 
 def _parse_counts(protocol: Protocol, nodes: str, within: str | None, *, is_single: bool) -> list[int]:

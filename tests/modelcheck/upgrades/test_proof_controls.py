@@ -25,8 +25,9 @@ def test_upgrade_is_proved_only_if_both_specs_choose_the_same_leader(tmp_path, m
     for name, order in {"old": "<=", "same": "<=", "opposite": ">="}.items():
         (tmp_path / f"{name}.elect").write_text(SPEC.format(name=name, order=order))
 
-    def upgrade(name, *options):
-        return run_cli("upgrade", "old.elect", f"{name}.elect", "--no-back", "--json", *options, cwd=tmp_path)
+    def upgrade(name, *options, nodes="1"):
+        options = "--no-back", "--json", "--nodes", nodes, *options
+        return run_cli("upgrade", "old.elect", f"{name}.elect", *options, cwd=tmp_path)
 
     def prove(name, seconds):
         monkeypatch.setattr(proof, "WANTED", replace(proof.WANTED, search=False, seconds=seconds))
@@ -35,4 +36,4 @@ def test_upgrade_is_proved_only_if_both_specs_choose_the_same_leader(tmp_path, m
     result = prove("opposite", find_budget(lambda seconds: prove("same", seconds).returncode == HOLDS))
     assert result.returncode == UNKNOWN
     assert "no invariant was found" in json.loads(result.stdout)["proof"]["reason"]
-    assert upgrade("opposite", "--nodes", "2").returncode == VIOLATED
+    assert upgrade("opposite", nodes="2").returncode == VIOLATED

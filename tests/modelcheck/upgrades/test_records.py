@@ -139,5 +139,5 @@ def test_renamed_field_is_refused():
 def test_register_takes_a_second_number(tmp_path):
     (edit := tmp_path / "my.elect").write_text(add_second_number())
     bounds = "1 node, term <= 2, stored.version <= 1, stored.value <= 1, stored.owner <= 0"
-    result = run_cli("upgrade", SPEC, edit, "--stop", "--within", bounds)
+    result = run_cli("upgrade", SPEC, edit, "--stop", "--nodes", "1", "--within", bounds)
     assert result.returncode == 0 and "discards" not in result.stdout

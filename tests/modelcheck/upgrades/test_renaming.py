@@ -106,10 +106,12 @@ def test_json_and_generate_name_the_source_of_limits_on_time(tmp_path: Path) -> 
         text = spec("lit: bool = false", f"action go: lit := true\nnetwork: loss\ntimed: tick 1 s, delay {length} s")
         text = text.replace("if false", "if lit").replace("2 nodes", "1 node")
         (tmp_path / f"{name}.elect").write_text(text, encoding="utf-8")
-    result = json.loads(run_cli("upgrade", "old.elect", "new.elect", "--json", cwd=tmp_path).stdout)
+    result = json.loads(run_cli("upgrade", "old.elect", "new.elect", "--nodes", "1", "--json", cwd=tmp_path).stdout)
     assert result["out"]["timing"] == {"taken_from": "new", "assumed": ["delay 1 s"], "not_checked": ["delay 2 s"]}
     assert result["back"]["timing"] == {"taken_from": "old", "assumed": ["delay 2 s"], "not_checked": ["delay 1 s"]}
-    generated = run_cli("generate", "new.elect", "--upgrades", "old.elect", "--out", "election", cwd=tmp_path)
+    generated = run_cli(
+        "generate", "new.elect", "--upgrades", "old.elect", "--nodes", "1", "--out", "election", cwd=tmp_path
+    )
     assert "timing: delay 1 s, as in the new spec; not checked: delay 2 s, as in the old spec" in generated.stdout
 
 

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from tests.compiler import needs_compiler
-from tests.support.commands import HOLDS, VIOLATED, run_cli
+from tests.support.commands import BAD_INPUT, HOLDS, VIOLATED, run_cli
 
 pytestmark = [pytest.mark.slow, needs_compiler]
 
@@ -32,7 +32,8 @@ def run(tmp_path):
     def run_command(old, *arguments, new=None):
         (tmp_path / "old.elect").write_text(old)
         (tmp_path / "new.elect").write_text(new or old.replace("stored", "kept"))
-        return run_cli(*arguments, cwd=tmp_path)
+        nodes = "2" if "2 nodes" in old else "1"
+        return run_cli(*arguments, "--nodes", nodes, cwd=tmp_path)
 
     return run_command
 
@@ -43,7 +44,7 @@ GENERATE = "generate", "new.elect", "--upgrades", "old.elect", "--out", "elector
 
 @pytest.mark.parametrize("command", [UPGRADE, GENERATE], ids=["upgrade", "generate"])
 def test_renamed_variable_violates_shared_property(run, command):
-    result = run(SPEC + CLAIM, *command)
+    result = run(SPEC + CLAIM, *command, "--discard", "stored")
     assert result.returncode == VIOLATED
     assert "nothing_is_lost" in result.output
 
@@ -56,10 +57,31 @@ def test_begin_carries_value_over(run):
 
 
 @pytest.mark.parametrize("command", [UPGRADE, GENERATE], ids=["upgrade", "generate"])
-def test_last_line_names_discarded_variable(run, command):
-    result = run(SPEC, *command)
-    last = result.stdout.splitlines()[-1]
-    assert (result.returncode, "`stored`" in last, "--begin" in last) == (HOLDS, True, True)
+def test_stored_value_is_discarded_only_if_its_variable_is_named(run, command, tmp_path):
+    refused = run(SPEC, *command)
+    assert (refused.returncode, "--discard stored" in " ".join(refused.output.split())) == (VIOLATED, True)
+    assert run(SPEC, *command, "--discard", "acked").returncode == BAD_INPUT
+    assert not (tmp_path / "elector").exists()
+    accepted = run(SPEC, *command, "--discard", "stored")
+    assert (accepted.returncode, "`stored`" in accepted.stdout) == (HOLDS, True)
+    assert not calls_rollback_safe(accepted)
+
+
+def calls_rollback_safe(result):
+    return "rollback is safe" in result.stdout or "safe for a rolling upgrade and rollback" in result.stdout
+
+
+@pytest.mark.parametrize("command", [UPGRADE, GENERATE], ids=["upgrade", "generate"])
+@pytest.mark.parametrize("is_carried_back", [False, True])
+def test_rollback_is_called_safe_only_if_it_keeps_every_value(run, command, is_carried_back):
+    back = ("--begin", "stored = kept") if is_carried_back else ()
+    result = run(SPEC, *command, "--begin", "kept = stored", *back)
+    assert (result.returncode, calls_rollback_safe(result)) == (HOLDS, is_carried_back)
+
+
+def test_json_names_a_loss_that_was_not_accepted(run):
+    result = json.loads(run(SPEC, *UPGRADE, "--json").stdout)
+    assert (result["exit_status"], result["unaccepted"]) == (VIOLATED, ["stored"])
 
 
 def test_upgrade_may_fix_a_violated_property(run):
@@ -126,6 +148,7 @@ def test_property_is_decided_only_if_both_specs_exclude_the_same_faults(run, wit
 def test_step_property_applies_to_a_switch_only_if_that_changes_the_value(run, read, value, status):
     claim = f"define is_set(): stored\nstep is_set_once: next({read}) and not {read}\n"
     result = run(SPEC + claim, *FORWARD, "--begin", f"kept = {value}", "--json")
+    assert json.loads(result.stdout)["out"]["violated"] == ("is_set_once" if status == VIOLATED else "")
     assert result.returncode == status
     assert "is_set_once" not in json.loads(result.stdout)["not_decided"]
 
