@@ -10,7 +10,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, MutableMapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from oneleader.runtime.fencing.token_stores import TokenStore
+from oneleader.runtime.fencing.token_stores import SharedTokenStore, TokenStore
 from oneleader.runtime.fencing.tokens import MAX_TOKEN, Fenced
 
 log = logging.getLogger("oneleader")
@@ -28,8 +28,12 @@ READING: Final = frozenset({"GET", "HEAD", "OPTIONS", "TRACE"})
 # and 428 for a missing one. 409 would invite the client to resolve a conflict and retry, which a deposed leader must
 # never do.
 BAD_REQUEST, PRECONDITION_FAILED, PRECONDITION_REQUIRED = 400, 412, 428
-UNAUTHORIZED: Final = (401, 403)
-"""The statuses with which a service refuses the client itself, whose token therefore means nothing."""
+NOT_PERFORMED: Final = frozenset({301, 304, 307, 308, *range(400, 500), 501, 505})
+"""The statuses with which a service says that it has not written. 302 and 303 often follow a successful write."""
+
+
+class NotDeliveredError(Exception):
+    """An application that forwards requests could not connect, so the request has not written."""
 
 
 @dataclass
@@ -54,13 +58,14 @@ class FencingMiddleware:
     response body and in the log. WebSockets are rejected, because a token in the handshake says nothing about later
     messages.
 
-    A request waits until all requests with lower tokens have finished, so that none of them writes late. This holds
-    only within one process, and for writes that are complete when the application returns. With several server
-    processes or background work, also use `fenced` around the write. The server must time out requests that hang,
-    because a newer leader waits for them.
+    A request waits until all requests with lower tokens have finished, so that none of them writes late. This holds for
+    writes that are complete when the application returns, in one process or in all that share a `SQLiteTokens` file.
+    With several hosts or background work, also use `fenced` around the write. The server must time out requests that
+    hang, because a newer leader waits for them.
 
     A higher token is reserved in `store` before its request reaches the application, and new requests with lower tokens
-    wait for the answer. The token is then recorded, unless the status is 401 or 403.
+    wait for the answer, or are rejected in other processes. The token is then recorded, unless the status is in
+    `NOT_PERFORMED`.
 
     Args:
         application: The ASGI application to protect.
@@ -122,13 +127,20 @@ class FencingMiddleware:
 
             async def settle_and_send(message: Message) -> None:
                 if message["type"] == "http.response.start":
-                    await settle(is_accepted=message["status"] not in UNAUTHORIZED)
+                    await settle(is_accepted=message["status"] not in NOT_PERFORMED)
                 await send(message)
 
+            may_have_written = False
             try:
+                if isinstance(self._store, SharedTokenStore):
+                    await self._store.wait_for_lower_tokens(resource, token)
+                may_have_written = True
                 await self._application(scope, receive, settle_and_send)
+            except NotDeliveredError:
+                may_have_written = False
+                raise
             finally:
-                await settle(is_accepted=True)  # Without an answer, the request may have written.
+                await settle(is_accepted=may_have_written)
 
     @contextlib.asynccontextmanager
     async def _take_turn(self, resource: str, token: int, request: str) -> AsyncIterator[_InFlightRequests]:
@@ -142,7 +154,9 @@ class FencingMiddleware:
         try:
             while min(requests.at_work.values()) < token:
                 await requests.changed.wait()
-            yield requests
+            store = self._store
+            with store.announce(resource, token) if isinstance(store, SharedTokenStore) else contextlib.nullcontext():
+                yield requests
         finally:
             del requests.at_work[request]
             if not requests.at_work:

@@ -7,8 +7,9 @@ import contextlib
 import sqlite3
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Final, Protocol
+from typing import Final, Protocol, runtime_checkable
 
+from oneleader.runtime.fencing.running_requests import announce_request, wait_for_lower_tokens
 from oneleader.runtime.fencing.sqlite import SQLITE_INSERT, SQLITE_UPDATE
 from oneleader.runtime.fencing.tokens import Fenced
 from oneleader.runtime.fencing.transactions import TABLE
@@ -31,6 +32,17 @@ class TokenStore(Protocol):
 
     async def settle(self, resource: str, token: int, request: str, *, is_accepted: bool) -> None:
         """End the reservation of `request`, and record its token if the service has accepted it."""
+
+
+@runtime_checkable
+class SharedTokenStore(TokenStore, Protocol):
+    """A token store that also knows the running requests of every process that uses it."""
+
+    def announce(self, resource: str, token: int) -> contextlib.AbstractContextManager[None]:
+        """Make a request visible to the other processes, from before `reserve` until it has ended."""
+
+    async def wait_for_lower_tokens(self, resource: str, token: int) -> None:
+        """Wait until the announced requests with lower tokens have ended. Call this after `reserve`."""
 
 
 class MemoryTokens:
@@ -64,13 +76,21 @@ SELECT coalesce((SELECT token FROM fences WHERE resource = :resource), 0),
 class SQLiteTokens:
     """A token store in a SQLite file, which survives power loss and can be shared by processes on one machine.
 
-    The file is written only when a higher token arrives. Its methods may also raise `sqlite3.Error`.
+    The file is written only when a higher token arrives. Running requests are in the directory `PATH-requests`. Its
+    methods may also raise `sqlite3.Error` and `OSError`.
     """
 
     def __init__(self, path: str | Path, busy_seconds: float = 5.0) -> None:
         require_supported_sqlite()
         self._path = path
         self._busy_seconds = busy_seconds
+        self._requests = Path(f"{Path(path).resolve()}-requests")
+
+    def announce(self, resource: str, token: int) -> contextlib.AbstractContextManager[None]:
+        return announce_request(self._requests, resource, token)
+
+    async def wait_for_lower_tokens(self, resource: str, token: int) -> None:
+        await wait_for_lower_tokens(self._requests, resource, token)
 
     async def reserve(self, resource: str, token: int, request: str) -> bool:
         return await asyncio.to_thread(self._reserve, resource, token, request)

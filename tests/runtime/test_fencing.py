@@ -31,6 +31,7 @@ from oneleader.runtime.fencing import (
     TokenStore,
     fenced,
     fenced_postgresql,
+    running_requests,
     token_of,
 )
 from tests.runtime.fencing_support import Psql, server
@@ -496,8 +497,43 @@ def test_a_newer_request_waits_until_older_ones_are_done(tokens: TokenStore) -> 
     assert service.written == ["3", "5"]
 
 
-@pytest.mark.parametrize(("status", "leader_gets"), [(401, 204), (403, 204), (404, 412), (500, 412)])
-def test_token_is_recorded_unless_its_client_is_refused(tokens: TokenStore, status: int, leader_gets: int) -> None:
+def test_newer_request_waits_for_an_older_one_of_another_process(tmp_path: Path, monkeypatch) -> None:
+    service = Service()
+    first, second = (FencingMiddleware(service, SQLiteTokens(tmp_path / "tokens")) for _ in range(2))
+    remove_if_ended = running_requests._remove_if_ended
+
+    def look_and_let_go(path: Path) -> bool:
+        service.may_go_on["3"].set()
+        return remove_if_ended(path)
+
+    async def scenario() -> None:
+        service.hold("3")
+        older = asyncio.create_task(request(first, "3"))
+        await service.arrived["3"].wait()
+        assert (await request(second, "5"))[0] == 204
+        assert service.written == ["3", "5"]
+        await older
+
+    monkeypatch.setattr(running_requests, "_remove_if_ended", look_and_let_go)
+    asyncio.run(scenario())
+    assert not list((tmp_path / "tokens-requests").iterdir())
+
+
+def test_newer_request_does_not_wait_for_a_process_that_has_died(tmp_path: Path) -> None:
+    store = SQLiteTokens(tmp_path / "tokens")
+    with store.announce("all", 3):
+        (announcement,) = (tmp_path / "tokens-requests").iterdir()
+    announcement.touch()  # A crash leaves the file, but not its lock.
+    assert asyncio.run(request(FencingMiddleware(Service(), store), "5"))[0] == 204
+    assert not announcement.exists()
+
+
+@pytest.mark.parametrize(
+    ("status", "leader_gets"), [(307, 204), (401, 204), (404, 204), (429, 204), (302, 412), (303, 412), (500, 412)]
+)
+def test_token_is_recorded_only_if_its_request_may_have_written(
+    tokens: TokenStore, status: int, leader_gets: int
+) -> None:
     service = Service()
     service.statuses["1000"] = status
     guarded = FencingMiddleware(service, tokens)

@@ -26,6 +26,7 @@ from oneleader.runtime.fencing import (
     TokenStore,
     token_of,
 )
+from oneleader.runtime.fencing.middleware import NotDeliveredError
 from oneleader.runtime.transport.addresses import Address
 from oneleader.spec.immutable import immutable
 
@@ -81,7 +82,13 @@ def create_fencing_proxy(service: Service, store: TokenStore, *, optional: bool,
         try:
             with proxy.announce(None if scope["method"] in unguarded else _find_token(scope)):
                 await (proxy if is_exempt else fenced)(scope, receive, send)
-        except sqlite3.Error as problem:
+        except NotDeliveredError as problem:
+            is_timeout = isinstance(problem.__cause__, httpcore.ConnectTimeout)
+            status = HTTPStatus.GATEWAY_TIMEOUT if is_timeout else HTTPStatus.BAD_GATEWAY
+            reason = f"The upstream service did not respond: {problem}"
+            log.warning("%s %s: %d: %s", scope["method"], ascii(scope["path"]), status, reason)
+            await _send_error(send, status, reason)
+        except (sqlite3.Error, OSError) as problem:
             log.error("cannot read or store the highest fencing token: %s", problem)
             await _send_error(
                 send,
@@ -170,6 +177,8 @@ class _Proxy:
                     await self._forward(scope, receive, send_with_timeout)
         except _ClientDisconnectedError:
             return
+        except (httpcore.ConnectError, httpcore.ConnectTimeout) as problem:
+            raise NotDeliveredError(str(problem) or "no connection was made") from problem
         except TimeoutError, httpcore.TimeoutException:
             status, reason = HTTPStatus.GATEWAY_TIMEOUT, "The request timed out."
         except (httpcore.NetworkError, httpcore.ProtocolError) as problem:

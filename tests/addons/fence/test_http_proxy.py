@@ -10,8 +10,10 @@ from collections.abc import AsyncIterator
 
 import pytest
 
-from oneleader.runtime.fencing import Application
+from oneleader.addons.fence.http_proxy import Service, create_fencing_proxy
+from oneleader.runtime.fencing import Application, MemoryTokens
 from tests.addons.fence.http_proxy_support import Behind, ask, with_a_service
+from tests.support.ports import free_ports
 
 Header = tuple[bytes, bytes]
 
@@ -111,6 +113,18 @@ def test_unreachable_or_invalid_upstream_returns_502(caplog: pytest.LogCaptureFi
     with_a_service(work, Behind(b"220 mail\r\n"))
     with_a_service(work, Behind(b"HTTP/1.1 999 Odd\r\n\r\n"))
     assert len([one for one in caplog.records if one.levelno == logging.WARNING]) == 3
+
+
+def test_only_a_request_that_reached_the_service_raises_the_fence() -> None:
+    store = MemoryTokens()
+    nowhere = Service(b"http", b"127.0.0.1", free_ports(1)[0], 30.0)
+
+    async def work(behind: Behind, proxy: Application) -> None:
+        unconnected = create_fencing_proxy(nowhere, store, optional=False, reads_too=False)
+        assert (await ask(unconnected, "PUT", b"/fencing-token/9/"))[0] == 502
+        assert [(await ask(proxy, "PUT", b"/fencing-token/%d/" % token))[0] for token in (5, 4)] == [502, 412]
+
+    with_a_service(work, Behind(b""), store)
 
 
 def test_token_store_failure_returns_503_without_forwarding() -> None:
