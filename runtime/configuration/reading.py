@@ -11,7 +11,13 @@ import msgspec
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.runtime.configuration.schema import Config, TlsConfig, convert_document
 from oneleader.runtime.configuration.settings import Settings
-from oneleader.runtime.configuration.sources import ConfigSource, copy_mapping, read_environment, read_toml
+from oneleader.runtime.configuration.sources import (
+    ConfigSource,
+    copy_mapping,
+    merge_variables,
+    read_environment,
+    read_toml,
+)
 from oneleader.runtime.configuration.state_location import Origin, locate_state
 from oneleader.runtime.configuration.validation import settings_of
 from oneleader.runtime.protocol.process import Name, Process
@@ -24,6 +30,7 @@ __all__ = [
     "load_settings",
     "read_cluster_members",
     "read_config",
+    "read_document",
     "read_settings",
     "settings_of",
 ]
@@ -39,6 +46,10 @@ def load_settings(source: ConfigSource, kinds: Mapping[str, Process[Any, Any]], 
     if source is not None:
         return read_settings(Path(source), kinds, node)
     document, warnings = read_environment(Config)
+    if not document:
+        raise ConfigError(
+            "no configuration: pass a TOML file, or set ONELEADER_CLUSTER, ONELEADER_STATE and ONELEADER_MEMBERS"
+        )
     if missing := [f"ONELEADER_{key.upper()}" for key in ("cluster", "state") if key not in document]:
         raise ConfigError(f"missing environment variable: set {' and '.join(missing)}")
     try:
@@ -48,8 +59,24 @@ def load_settings(source: ConfigSource, kinds: Mapping[str, Process[Any, Any]], 
     return msgspec.structs.replace(settings, warnings=(*warnings, *settings.warnings))
 
 
+def read_document(path: Path) -> tuple[dict[str, Any], str]:
+    """Return the keys of a file and of the environment variables, and how an error should name their source.
+
+    Raises:
+        ConfigError: The file is unreadable or is not valid TOML, or a variable is misspelled or contradicts it.
+    """
+    document = read_toml(path)
+    variables, _ = read_environment(Config)
+    variables.pop("node", None)  # It is only a default, because `run` also sets it for its command.
+    try:
+        merged = merge_variables(document, variables)
+    except ConfigError as problem:
+        raise ConfigError(f"{path}: {problem}") from None
+    return merged, str(path) if merged == document else f"{path} with the ONELEADER_* environment variables"
+
+
 def read_config(path: Path, node: str | None = None) -> Config:
-    """Read a configuration file.
+    """Read a configuration file, and add the keys that environment variables set.
 
     Args:
         path: The TOML file.
@@ -61,11 +88,11 @@ def read_config(path: Path, node: str | None = None) -> Config:
     Raises:
         ConfigError: The file is unreadable, is not valid TOML, or has missing, unknown or mistyped keys.
     """
-    document = read_toml(path)
+    document, source = read_document(path)
     try:
         return convert_document(document, node)
     except ConfigError as problem:
-        raise ConfigError(f"{path}: {problem}") from None
+        raise ConfigError(f"{source}: {problem}") from None
 
 
 def read_settings(path: Path, kinds: Mapping[str, Process[Any, Any]], node: str | None = None) -> Settings:
@@ -82,11 +109,11 @@ def read_settings(path: Path, kinds: Mapping[str, Process[Any, Any]], node: str 
     Raises:
         ConfigError: The configuration is invalid. The message includes the file name.
     """
-    config = read_config(path, node)
+    document, source = read_document(path)
     try:
-        settings = settings_of(config, kinds)
+        settings = settings_of(convert_document(document, node), kinds)
     except ConfigError as problem:
-        raise ConfigError(f"{path}: {problem}") from None
+        raise ConfigError(f"{source}: {problem}") from None
     file = Path(path).absolute()
     state = locate_state(settings.config.state, file, str(settings.me))
     config = msgspec.structs.replace(settings.config, state=state)

@@ -15,6 +15,7 @@ import msgspec
 from msgspec import inspect
 
 from oneleader.runtime.configuration.errors import ConfigError
+from oneleader.runtime.configuration.member_names import name_addresses
 
 ConfigSource = str | os.PathLike[str] | Mapping[str, Any] | None
 """The path of a TOML file, a mapping with the same keys, or None for the environment variables."""
@@ -105,11 +106,24 @@ def read_environment(schema: type[msgspec.Struct]) -> tuple[dict[str, Any], list
             raise ConfigError(f"unknown variable {variable}; did you mean {PREFIX}{matches[0]}?")
         else:
             warnings.append(f"the environment variable {variable} is not a setting of a node, and has no effect")
-    if not document:
-        raise ConfigError(
-            f"no configuration: pass a TOML file, or set {PREFIX}CLUSTER, {PREFIX}STATE and {PREFIX}MEMBERS"
-        )
     return document, warnings
+
+
+def merge_variables(document: Mapping[str, Any], variables: Mapping[str, Any], table: str = "") -> dict[str, Any]:
+    """Return the keys of a file together with those from `read_environment`.
+
+    Raises `ConfigError` if they disagree, because a stray variable must not move a node to another state or cluster.
+    """
+    merged = dict(document)
+    for key, value in variables.items():
+        name = f"{table}.{key}" if table else key
+        own = merged.setdefault(key, value)
+        if not table and isinstance(value, dict) and isinstance(own, dict):
+            merged[key] = merge_variables(own, value, key)
+        elif own != (name_addresses(value) if name == LISTED_TABLE and isinstance(own, dict) else value):
+            variable = PREFIX + re.sub("[-.]", "_", name).upper()
+            raise ConfigError(f"`{name}` differs from the environment variable {variable}; remove one of them")
+    return merged
 
 
 def _list_types(annotation: object) -> set[type[inspect.Type]]:

@@ -8,7 +8,6 @@ import os
 import shutil
 import sys
 import tempfile
-import tomllib
 from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress
@@ -28,11 +27,11 @@ from oneleader.modelcheck.proof.explain.saved_violations import load_violation
 from oneleader.modelcheck.search.models import list_sizes
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.runtime.configuration.member_names import name_addresses, number_members
+from oneleader.runtime.configuration.reading import read_document
 from oneleader.runtime.hosting.supervision.process_inheritance import read_environment
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.cache import list_oldest, writable_cache
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.source import TextDecodeError, read_text
 
 DEFAULT = "production"
 PACKAGE = "elector"
@@ -101,8 +100,8 @@ def run_node(request: RunOptions) -> None:
 def _read_settings(config: Path) -> dict[str, Any]:
     """Return the keys of a configuration. Errors in the file are left for the node to report."""
     try:
-        return tomllib.loads(read_text(config))
-    except OSError, TextDecodeError, tomllib.TOMLDecodeError:
+        return read_document(config)[0]
+    except ConfigError:
         return {}
 
 

@@ -44,6 +44,37 @@ def test_all_sources_give_the_same_settings(tmp_path, set_variables):
     assert (settings.me, str(settings.me), settings.config.state) == (Name("node", 1), "web-1", "web-1.state")
 
 
+@pytest.fixture
+def file(tmp_path):
+    path = tmp_path / "node.toml"
+    path.write_text(
+        'cluster = "orders"\nnode = "node1"\nstate = "/state"\nmembers = {node1 = "127.0.0.1:1"}\n'
+        'timers = {election = "1 s .. 2 s"}\n'
+    )
+    return path
+
+
+def test_variables_add_to_a_file(file, set_variables):
+    set_variables(CLUSTER="orders", NODE="other", HTTP="127.0.0.1:2", TIMERS_HEARTBEAT="60 ms")
+    config = load_settings(file, KINDS).config
+    assert (config.node, config.http, set(config.timers)) == ("node1", "127.0.0.1:2", {"election", "heartbeat"})
+
+
+@pytest.mark.parametrize(
+    ("name", "message"),
+    [
+        ("STATE", "variable ONELEADER_STATE;"),
+        ("TIMERS_ELECTION", "variable ONELEADER_TIMERS_ELECTION;"),
+        ("TOKENS_ABOV", "did you mean ONELEADER_TOKENS_ABOVE"),
+        ("INSECURE", "with the ONELEADER_"),
+    ],
+)
+def test_wrong_variable_beside_a_file_is_rejected(file, set_variables, name, message):
+    set_variables(**{name: "x"})
+    with pytest.raises(ConfigError, match=message):
+        load_settings(file, KINDS)
+
+
 def test_settings_of_expands_the_node_name():
     assert settings_of(Config(**MAPPING), KINDS).config.state == "web-1.state"
 
