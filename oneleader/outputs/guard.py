@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from oneleader.outputs.kinds import CERTIFICATE, Kind, Shape
+from oneleader.outputs.kinds import CERTIFICATE, PACKAGE, UNSEALED_RUNTIME, Kind, Shape
 from oneleader.outputs.seal import add_seal, have_same_text, is_intact, read_sealed_kind
 from oneleader.outputs.system_files import is_left_over
 
@@ -49,11 +49,13 @@ def require_replaceable(
             raise ForeignFileError(f"{given} is an input of this command, and would be replaced; choose another path")
     if is_directory:
         listed = _read_manifest(path) if kind is CERTIFICATE else {}
+        is_unsealed_package = kind is PACKAGE and _is_unsealed_module(path / "__init__.py")
         for file in _iter_files(path):
             content = None if file.is_symlink() else _read(file)
             name = file.relative_to(path).as_posix()
             if content is None or listed.get(name) != hashlib.sha256(content).hexdigest():
-                _require_own(file, content, kind, f"move it out of {path}, or choose another directory")
+                expected = UNSEALED_RUNTIME if is_unsealed_package and name.startswith("runtime/") else kind
+                _require_own(file, content, expected, f"move it out of {path}, or choose another directory")
         return
     content = _read(path)
     if content == b"" or _is_own(content, kind):
@@ -99,6 +101,11 @@ def _is_own(content: bytes | None, kind: Kind) -> bool:
     if content is None:
         return False
     return is_intact(content) if read_sealed_kind(content) == kind.name else kind.matches(content)
+
+
+def _is_unsealed_module(file: Path) -> bool:
+    content = _read(file) if file.exists() else None
+    return content is not None and read_sealed_kind(content) is None and PACKAGE.matches(content)
 
 
 def _require_own(file: Path, content: bytes | None, kind: Kind, remedy: str) -> None:

@@ -1,14 +1,14 @@
 """The kinds of output, and how to recognize each of them.
 
-A file that people may edit gets a seal. The others are recognized by their content, as are the unsealed files of
-earlier releases that nobody was meant to edit.
+A file gets a seal if its format allows that. The others are recognized by their content, as are the unsealed files of
+earlier releases. Only a receipt shows that such a file has not been edited.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Enum, auto
 from pathlib import Path
 
@@ -106,10 +106,11 @@ PACKAGE = Kind(
     "package",
     "a part of a generated package",
     Shape.OWN_DIRECTORY,
-    pattern=rb'(?:#[^\n]*\n)*"""(?:(?!""").)*\nGenerated from [^\n]* by Oneleader\b'
-    rb"|.*\n# mypy: ignore-errors\r?\n\Z|# mypy: ignore-errors\r?\n\Z",
+    pattern=rb'(?:#[^\n]*\n)*"""(?:(?!""").)*\nGenerated from [^\n]* by Oneleader\b',
     choose_comment=lambda _path, _content: PYTHON,
 )
+UNSEALED_RUNTIME = replace(PACKAGE, pattern=rb"(?:.*\n)?# mypy: ignore-errors\r?\n\Z")
+"""The directory `runtime` of a package whose other modules have no seal either. Elsewhere, that line shows nothing."""
 SOLVER_PROOFS = Kind("solver proofs", None, Shape.OWN_DIRECTORY)
 
 WHEEL = Kind("wheel", "a wheel", Shape.SHARED_DIRECTORY, pattern=rb"PK\x03\x04.*\nGenerator: oneleader\n")

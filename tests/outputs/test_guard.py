@@ -12,6 +12,7 @@ from click.exceptions import Exit
 
 from oneleader.cli.options.builder import list_outputs
 from oneleader.cli.options.nodes import GenerateOptions
+from oneleader.cli.output.console import write
 from oneleader.cli.shared.outputs import validate_outputs
 from oneleader.modelcheck.proof.trusted.certificate.directory import replace_directory_atomically
 from oneleader.outputs import kinds
@@ -94,13 +95,44 @@ def test_link_inside_a_package_is_the_users(tmp_path):
 
 def test_package_without_seals_is_recognized_by_its_headers(tmp_path):
     (tmp_path / "runtime").mkdir()
-    (tmp_path / "node.py").write_text(
+    (tmp_path / "__init__.py").write_text(
         '# mypy: x\n"""A node.\n\nGenerated from a.elect by Oneleader. Do not edit.\n"""\n'
     )
     (tmp_path / "runtime/wire.py").write_text('"""Frames."""\n# mypy: ignore-errors\n')
     assert is_replaceable(tmp_path, kinds.PACKAGE)
     (tmp_path / "runtime/mine.py").write_text('"""Mine."""\n')
     assert not is_replaceable(tmp_path, kinds.PACKAGE)
+
+
+@pytest.mark.parametrize("name", ["helper.py", "runtime/helper.py"])
+@pytest.mark.parametrize("is_in_package", [False, True])
+def test_module_with_a_comment_for_mypy_is_the_users(name, is_in_package, tmp_path):
+    if is_in_package:
+        write_own(tmp_path / "__init__.py", b'"""A node.\n\nGenerated from a.elect by Oneleader."""\n', kinds.PACKAGE)
+    (tmp_path / "runtime").mkdir()
+    (tmp_path / name).write_text("RETRIES = 3\n# mypy: ignore-errors\n")
+    assert not is_replaceable(tmp_path, kinds.PACKAGE)
+
+
+@pytest.mark.parametrize(
+    ("kind", "template"),
+    [
+        (kinds.RUN, '{"format": "oneleader-trace", "steps": %d}'),
+        (kinds.PAGE, '<!doctype html>%d<script type="application/json" id="saved-run">'),
+        (kinds.REPORT, '<!doctype html>%d<script type="application/json" id="report"><p id="wording">'),
+        (kinds.TUNING_TABLE, "start_seconds,spread_seconds,heartbeat_seconds,own,on_front,a,lapses_per_day\n%d\n"),
+    ],
+)
+def test_output_without_a_seal_is_copied_only_after_an_edit(kind, template, tmp_path, monkeypatch):
+    monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path / "cache"))
+    file = tmp_path / "out.txt"
+    for edit in (10, 20):
+        write(file, template % 1, kind)
+        write(file, template % 2, kind)
+        file.write_text(template % edit)
+    write(file, template % 3, kind)
+    expected = {"out.txt": template % 3, "out.kept-1.txt": template % 10, "out.kept-2.txt": template % 20}
+    assert {path.name: path.read_text() for path in tmp_path.glob("out*")} == expected
 
 
 def test_certificate_is_replaceable_only_as_its_manifest_lists_it(tmp_path):

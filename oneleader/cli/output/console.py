@@ -28,6 +28,7 @@ from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.outputs.guard import ForeignFileError, mark_as_own, require_replaceable
 from oneleader.outputs.kinds import Kind
+from oneleader.outputs.receipts import choose_copy_path, may_lose_edit, record_output
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.control_characters import replace_controls
 from oneleader.spec.diagnostics import Diagnostic, SpecError
@@ -267,7 +268,15 @@ def write(path: Path, content: str | bytes, kind: Kind) -> None:
     """Write an output, in UTF-8 if it is text. Exit with status 2 if that fails, or would replace a user's file."""
     encoded = content.encode() if isinstance(content, str) else content
     require_output(path, kind, lambda: encoded)
-    overwrite(path, mark_as_own(path, encoded, kind))
+    marked = mark_as_own(path, encoded, kind)
+    with exit_on_error(str(path)):
+        if may_lose_edit(path, marked, kind):
+            earlier = path.read_bytes()
+            copy = choose_copy_path(path, "kept", earlier)
+            overwrite(copy, earlier)
+            print_prose(f"  kept the earlier {path} in {copy}, because it may have been edited", file=sys.stderr)
+    overwrite(path, marked)
+    record_output(path, marked, kind)
 
 
 def require_output(path: Path, kind: Kind, predict: Callable[[], bytes] | None = None) -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import sys
-from itertools import count
 from pathlib import Path
 
 from oneleader.cli.output.console import exit_on_error, print_prose, write
@@ -12,6 +11,7 @@ from oneleader.cli.output.formats import JSON, TRACES
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.outputs import kinds
 from oneleader.outputs.guard import is_replaceable, is_stream, mark_as_own
+from oneleader.outputs.receipts import choose_copy_path
 from oneleader.spec.shell import quote_path
 from oneleader.spec.source import Source
 
@@ -67,7 +67,6 @@ def _copy_unless_equal(file: Path, replacement: bytes) -> None:
         content = file.read_bytes()
         if content == replacement:
             return
-        names = (file.with_name(f"{file.stem}.counterexample-{number}{file.suffix}") for number in count(1))
-        copy = next(name for name in names if not name.exists() or (name.is_file() and name.read_bytes() == content))
+        copy = choose_copy_path(file, "counterexample", content)
     write(copy, content, kinds.RUN)
     print_prose(f"  kept the earlier counterexample in {copy}", file=sys.stderr)
