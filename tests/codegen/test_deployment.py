@@ -161,6 +161,7 @@ def test_kubernetes_manifests_are_consistent(name: str) -> None:
         assert pods["spec"]["podManagementPolicy"] == "Parallel" and "affinity" not in spec
         (term,) = spec["topologySpreadConstraints"]
         assert term["labelSelector"]["matchLabels"] == chosen
+        assert term["minDomains"] == pods["spec"]["replicas"]
 
 
 def test_compose_runs_each_member() -> None:

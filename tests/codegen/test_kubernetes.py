@@ -184,7 +184,7 @@ def test_more_replicas_stay_out_until_the_cluster_starts_over(deployment):
 
 
 @pytest.mark.parametrize("machines", [2, 3])
-def test_all_pods_are_scheduled_on_as_many_machines_as_possible(tmp_path, machines):
+def test_pod_stays_pending_instead_of_sharing_a_machine(tmp_path, machines):
     *_, stateful_set = yaml.safe_load_all(files("production")["kubernetes.yaml"])
     del stateful_set["spec"]["volumeClaimTemplates"]  # Nothing here provides volumes.
     stateful_set["spec"]["template"]["spec"]["volumes"].append({"name": "state", "emptyDir": {}})
@@ -199,8 +199,11 @@ def test_all_pods_are_scheduled_on_as_many_machines_as_possible(tmp_path, machin
         api.post(STATEFUL_SETS, json=stateful_set).raise_for_status()
 
         def find_placement():
-            hosts = [pod["spec"].get("nodeName") for pod in get_json(api, f"{CORE}/pods")["items"]]
-            return len(hosts) == 3 and all(hosts) and set(hosts)
+            pods = get_json(api, f"{CORE}/pods")["items"]
+            is_decided = len(pods) == 3 and all(pod["status"].get("conditions") for pod in pods)
+            hosts = [pod["spec"]["nodeName"] for pod in pods if "nodeName" in pod["spec"]]
+            return is_decided and len(hosts) >= machines and sorted(hosts)
 
         with control_plane.run_scheduler():
-            assert len(eventually(find_placement, "all pods to be scheduled")) == machines
+            hosts = eventually(find_placement, "a decision on every pod")
+        assert hosts == [f"machine{number}" for number in range(machines)]

@@ -103,11 +103,12 @@ spec:
       automountServiceAccountToken: false
       # Keep this at least 5 s above the setting `handover` (5 s by default), or a leader is killed while it hands over.
       terminationGracePeriodSeconds: 10
-      # Pods share a machine only if there are too few machines, because a new cluster needs all pods to start. Losing
-      # that machine can then remove the quorum. To leave such a pod pending instead, add `minDomains: 3`.
+      # Each pod needs a machine of its own, and otherwise stays pending, because losing a shared one can remove the
+      # quorum. For a trial cluster with fewer machines, delete `minDomains`.
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
+          minDomains: 3
           whenUnsatisfiable: DoNotSchedule
           nodeTaintsPolicy: Honor
           labelSelector:
