@@ -45,7 +45,8 @@ class StallWarning:
             log.warning(
                 "the event loop of %s was blocked for at least %s, and a leader that is silent for %s is replaced. "
                 "If the whole process was paused or short of CPU time, raise the timeouts. If your code shares that "
-                "loop, move blocking calls to a thread with `asyncio.to_thread`, or use `Election` instead",
+                "loop, use `Election` for work that blocks. A thread that the work starts outlives the leadership "
+                "unless you wait for it",
                 self._me,
                 format_duration(seconds),
                 format_duration(self._timeout),

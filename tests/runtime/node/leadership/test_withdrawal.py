@@ -114,7 +114,7 @@ def test_blocked_event_loop_is_reported(tmp_path, caplog):
 
     asyncio.run(main())
     warnings = [record.message for record in caplog.records if record.levelno == logging.WARNING]
-    assert sum("asyncio.to_thread" in message for message in warnings) >= 1
+    assert sum("use `Election` for work that blocks" in message for message in warnings) >= 1
 
 
 def test_stall_is_reported_again_only_if_it_is_much_longer(caplog):
