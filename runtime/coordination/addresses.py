@@ -71,6 +71,7 @@ class ClientSettings:
                 raise CoordinationUrlError(f"both ?{repeated[0]}= and [tls] configure TLS; remove one of them")
             options |= {"sslmode": "verify-full", **{name: str(path) for name, path in files.items() if path}}
         elif not self.insecure and self._may_expose_libpq_password():
+            options.pop("requiressl", None)
             options["sslmode"] = "require"
         return replace(self.parsed_url, options=options).format_for_libpq()
 
@@ -80,7 +81,8 @@ class ClientSettings:
         def read(name: str) -> str:
             return self.options.get(name) or os.environ.get(f"PG{name.upper()}", "")
 
-        if read("sslmode") or read("requiressl") or read("service") or read("sslrootcert") == "system":
+        # `requiressl=0` only restates libpq's default, so it is no choice of a mode.
+        if read("sslmode") or read("requiressl").startswith("1") or read("service") or read("sslrootcert") == "system":
             return False
         has_password = self.password or read("password") or read("passfile")
         if not has_password and not os.path.exists(os.path.expanduser("~/.pgpass")):  # noqa: PTH110, PTH111 (pathlib raises without a home)
