@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import socket
 import ssl
 import threading
@@ -35,8 +36,7 @@ class Session:
         self._attempts = 0
         """The attempts to connect since the last one that succeeded."""
         self._capture_timeout()
-        if len(client.hosts) > 1:
-            self._limit_attempts(connect_seconds)
+        self._limit_attempts(connect_seconds)
         client.add_listener(self._handle_state_change)
         client.start_async()
 
@@ -112,15 +112,24 @@ class Session:
     def _limit_attempts(self, seconds: float) -> None:
         """Shorten kazoo's wait for a silent server, which can take a whole session timeout.
 
-        The limit grows with each round, because all servers may just be slow.
+        The limit grows with each round, because all servers may just be slow. A single server has no limit. One name
+        can stand for several servers, so they are counted each time kazoo has resolved the names.
         """
         handler, connection = self.client.handler, self.client._connection
         create_connection, invoke = handler.create_connection, connection._invoke
+        resolve_hosts = connection._expand_client_hosts
         limit = seconds
+        server_count = 0
+
+        def count_servers() -> Any:
+            nonlocal server_count
+            servers = resolve_hosts()
+            server_count = len(servers)
+            return servers
 
         def connect_briefly(*, timeout: float, **named: Any) -> Any:
             nonlocal limit
-            limit = seconds * (1 + self._attempts // len(self.client.hosts))
+            limit = seconds * (1 + self._attempts // server_count) if server_count > 1 else math.inf
             self._attempts += 1
             return create_connection(timeout=min(timeout, limit), **named)
 
@@ -128,6 +137,7 @@ class Session:
             return invoke(timeout if self.client.connected else min(timeout, limit), *arguments, **named)
 
         handler.create_connection, connection._invoke = connect_briefly, invoke_briefly
+        connection._expand_client_hosts = count_servers
 
 
 def create_tls_handler(tls: ssl.SSLContext | None, why: Callable[[str], None]) -> Any:

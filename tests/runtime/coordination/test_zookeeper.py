@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import os
+import socket
 import threading
 from dataclasses import replace
 from pathlib import Path
@@ -165,11 +166,21 @@ async def test_session_moves_away_from_a_silent_server(zookeeper_server: Server)
             assert await answered(lambda: one.renew(grant.token)) == 60
 
 
-async def test_first_call_gets_past_a_silent_server(zookeeper_server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("has_one_name", [False, True])
+async def test_first_call_gets_past_a_silent_server(
+    zookeeper_server: Server, monkeypatch: pytest.MonkeyPatch, has_one_name: bool
+) -> None:
+    resolve = socket.getaddrinfo
+
+    def resolve_ensemble(host: str, port: int, *options: int, **named: int) -> list[object]:
+        ports = (silent.port, zookeeper_server.port) if host == "ensemble.invalid" else (port,)
+        return [entry for each in ports for entry in resolve("127.0.0.1", each, *options, **named)]
+
+    monkeypatch.setattr(socket, "getaddrinfo", resolve_ensemble)
     monkeypatch.setattr("random.shuffle", lambda _: None)  # so that kazoo tries the silent one first
     async with proxy_to(zookeeper_server.port) as silent:
         silent.cut()
-        hosts = f"127.0.0.1:{silent.port},{zookeeper_server.hosts}"
+        hosts = "ensemble.invalid:2181" if has_one_name else f"127.0.0.1:{silent.port},{zookeeper_server.hosts}"
         async with closing(one := ZooKeeperLock(hosts, "/own/first", tick_time=0.0, timeout=9.0)):
             await granted(one, 60)
 
