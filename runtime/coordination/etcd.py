@@ -26,7 +26,7 @@ unique but not monotonic. A store that is restored from an older backup resumes 
 - Releases before 3.4.31 and 3.5.13 can revoke live leases, based on the clock of a former leader that was paused
   (https://github.com/etcd-io/etcd/issues/15247). The lock is then lost early, and another client may take it while this
   one still considers itself the holder. Only the token tells them apart. The client refuses a cluster of several
-  members that runs such a release.
+  members if any endpoint that it can reach runs such a release.
 - A learner rejects every request, so the next endpoint is tried. An authentication token expires with time, or when
   users or roles change, and a new one is then requested.
 - The JSON gateway is on the members' client port, or on that of `--listen-client-http-urls` if that is set.
@@ -42,6 +42,7 @@ import math
 import re
 import secrets
 import ssl
+import time
 from collections.abc import AsyncGenerator, Callable, Mapping, Sequence
 from contextlib import suppress
 
@@ -60,6 +61,10 @@ NO_USERS = "etcdserver: authentication is not enabled"
 ATTEMPTS = 3
 RELEASE = re.compile(rb'"etcdserver": ?"3\.([45])\.(\d+)')
 FIRST_FIXED_PATCH = {b"4": 31, b"5": 13}
+VERSION_GRACE_SECONDS = 0.5
+"""The longest time for which a silent endpoint delays the check of the releases."""
+RELEASE_CHECK_INTERVAL_SECONDS = 60.0
+"""The check is repeated, because a member may have been down, or may have been added or replaced since."""
 REVOKES_EARLY = (
     "this release of etcd can take the lock from a client that renews it, after its cluster of {} members elects a new "
     "leader, which gives two holders. Upgrade to 3.4.31, 3.5.13 or later"
@@ -164,7 +169,7 @@ class EtcdLock:
         self._session_token: str | None = None
         self._lease: int | None = None
         self._lease_ttl = 0
-        self._is_release_checked = False
+        self._next_release_check = -math.inf
         self._granted, self._released = -1, -1
         """The last token granted and the last one released. A released grant is never returned again."""
 
@@ -298,14 +303,15 @@ class EtcdLock:
 
     async def _reject_early_revocation(self) -> None:
         """Raise `UnusableStoreError` if a former etcd leader can revoke live leases, which takes several members."""
-        if self._is_release_checked:
+        if time.monotonic() < self._next_release_check:
             return
-        version = await self._servers.ask("GET", "/version", unable=is_busy)
-        if version.status == 200 and _revokes_early(version.body):
+        replies = await self._servers.ask_each("/version", min(self._calls.timeout / 4, VERSION_GRACE_SECONDS))
+        versions = [reply.body for reply in replies if reply is not None and reply.status == 200]
+        if any(map(_revokes_early, versions)):
             members = (await self._ask("/v3/cluster/member/list", {})).read(_Members).members
             if len(members) > 1:
                 raise UnusableStoreError(REVOKES_EARLY.format(len(members)))
-        self._is_release_checked = True
+        self._next_release_check = time.monotonic() + RELEASE_CHECK_INTERVAL_SECONDS
 
     async def _ask(self, path: str, body: Mapping[str, object], *, but: int | None = None) -> Reply:
         """Send an authenticated request. Raise `UnavailableError` for an error reply, unless its code is `but`."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import functools
 import ssl
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
@@ -107,23 +108,54 @@ class Endpoints:
         """
         content = content if body is None else msgspec.json.encode(body)
 
-        async def send(url: str) -> Reply | UnavailableError:
-            try:
-                async with asyncio.timeout(share or self._timeout):
-                    response = await self._client.request(
-                        method, url + path, content=content, params=params, headers=self._request_headers(content)
-                    )
-            except (self._httpx.HTTPError, OSError) as error:  # OSError includes TimeoutError
-                kind = RejectedError if is_tls_rejection(error) else UnavailableError
-                return kind(f"{url}: {_describe_error(error)}")
-            reply = Reply(response.status_code, response.content, response.headers)
-            if not (unable or self._unable)(reply):
-                return reply
-            if (cause := self._explain(reply)) is not None:
-                return RejectedError(f"{url}: {cause}")
-            return UnavailableError(f"{url}: {reply.make_unexpected_error(f'{method} {path}')}")
-
+        send = functools.partial(self._send, method, path, content, params, share or self._timeout, unable)
         return await self._try_in_turn(send, (share or self._timeout) / len(self._urls))
+
+    async def ask_each(self, path: str, grace_seconds: float) -> list[Reply | None]:
+        """Send a GET request to every endpoint at once. The result is None for each that is busy or does not reply.
+
+        After the first reply, the others have `grace_seconds`. Raise `UnavailableError` if none replies.
+        """
+        send = functools.partial(self._send, "GET", path, None, None, self._timeout, is_busy)
+        requests = [asyncio.ensure_future(send(url)) for url in self._urls]
+        try:
+            async for request in asyncio.as_completed(requests):
+                if isinstance(result := request.result(), Reply):
+                    break
+            else:
+                assert isinstance(result, UnavailableError)
+                raise result
+            await asyncio.wait(requests, timeout=grace_seconds)
+        finally:
+            for request in requests:
+                request.cancel()
+            results = await asyncio.gather(*requests, return_exceptions=True)
+        return [each if isinstance(each, Reply) else None for each in results]
+
+    async def _send(
+        self,
+        method: str,
+        path: str,
+        content: bytes | None,
+        params: Mapping[str, str] | None,
+        seconds: float,
+        unable: Callable[[Reply], bool] | None,
+        url: str,
+    ) -> Reply | UnavailableError:
+        try:
+            async with asyncio.timeout(seconds):
+                response = await self._client.request(
+                    method, url + path, content=content, params=params, headers=self._request_headers(content)
+                )
+        except (self._httpx.HTTPError, OSError) as error:  # OSError includes TimeoutError
+            kind = RejectedError if is_tls_rejection(error) else UnavailableError
+            return kind(f"{url}: {_describe_error(error)}")
+        reply = Reply(response.status_code, response.content, response.headers)
+        if not (unable or self._unable)(reply):
+            return reply
+        if (cause := self._explain(reply)) is not None:
+            return RejectedError(f"{url}: {cause}")
+        return UnavailableError(f"{url}: {reply.make_unexpected_error(f'{method} {path}')}")
 
     async def _try_in_turn(self, send: Callable[[str], Awaitable[Reply | UnavailableError]], delay: float) -> Reply:
         """Return the first usable reply. Each endpoint is tried after a failure or `delay` seconds of silence."""

@@ -184,6 +184,28 @@ async def test_cluster_that_revokes_leases_early_is_refused(
                 await granted(lock, 60)
 
 
+@pytest.mark.parametrize("is_down_at_first", [False, True])
+async def test_every_endpoint_is_asked_for_its_release(
+    etcd_server: Server, monkeypatch: pytest.MonkeyPatch, is_down_at_first: bool
+) -> None:
+    monkeypatch.setattr(etcd, "RELEASE_CHECK_INTERVAL_SECONDS", 0)
+    monkeypatch.setattr(etcd, "VERSION_GRACE_SECONDS", PATIENCE)
+    old = Standin()
+    upgraded = {"/version": Said(200, {"etcdserver": "3.5.13"}), MEMBERS: Said(200, {"members": [{}, {}]})}
+    async with (
+        before(etcd_server, upgraded) as port,
+        closing(lock := EtcdLock([url(port), url(old.port)], "mixed", timeout=PATIENCE)),
+    ):
+        if is_down_at_first:
+            old.instead = Said(503, "starting")
+            await granted(lock, 60)
+            upgraded["/version"] = Said(200, {"etcdserver": "3.5.13"})
+        old.instead = Said(200, {"etcdserver": "3.5.12"})
+        with pytest.raises(RejectedError, match="Upgrade"):
+            await lock.acquire(60)
+    old.kill()
+
+
 async def test_learner_endpoint_is_skipped(etcd_server: Server) -> None:
     """A stand-in says what one of etcd 3.6 says; one of 3.5 said that it was unavailable."""
     learner = Standin()
