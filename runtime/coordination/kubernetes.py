@@ -17,10 +17,10 @@ the holder might not learn of that.
 
 **The fencing token is `leaseTransitions` + 1.** Every change of holder, and every acquisition after a release, is one
 `PUT` that increments this number. Of several made from the same record, only one succeeds, and nobody decrements it.
-The token therefore grows with every grant, **for as long as the Lease exists**. If it is deleted (also through an
-`ownerReference`), a client that has seen it continues above every token it saw, and waits until the last holder's time
-is up. But a client that has just started begins again at 1 immediately, as does everyone in a new cluster. A fencing
-check then rejects the new holders rather than accept stale writes. So grant nobody `delete` on the Lease.
+The token therefore grows with every grant. A new Lease starts at the API server's clock, in seconds since 2026 because
+the number has 32 bits. Tokens thus also rise after a deletion, unless there was more than one grant for each second.
+If the Lease is deleted (also through an `ownerReference`), a client that has seen it waits until the last holder's time
+is up. But a client that has just started takes it immediately. So grant nobody `delete` on the Lease.
 
 client-go provides no fencing token: its leaders know only that they lead. Do not share a Lease with it, or with the
 control plane's coordinated leader election, because this client preserves only the Lease's five original fields.
@@ -57,7 +57,14 @@ from oneleader.runtime.coordination.common.client import (
 )
 from oneleader.runtime.coordination.common.http import Endpoints, read_json, with_repeat
 from oneleader.runtime.coordination.common.tls import context_for
-from oneleader.runtime.coordination.drivers.kubernetes_lease import Event, Lease, ObservedRecord, Spec, now
+from oneleader.runtime.coordination.drivers.kubernetes_lease import (
+    Event,
+    Lease,
+    ObservedRecord,
+    Spec,
+    count_first_transitions,
+    now,
+)
 from oneleader.runtime.coordination.service import Grant, UnavailableError
 from oneleader.runtime.transport.tls import TlsFiles
 
@@ -222,6 +229,7 @@ class KubernetesLock:
     async def _read_lease(self) -> Lease | None:
         reply = await self._server.ask("GET", self._lease_path)
         if reply.status == 404:
+            self._highest_token = max(self._highest_token, count_first_transitions(reply.headers.get("Date")))
             return None
         if reply.status != 200:
             raise reply.make_unexpected_error("reading the Lease")

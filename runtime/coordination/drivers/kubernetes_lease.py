@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from datetime import UTC, datetime, timedelta
+from email.utils import parsedate_to_datetime
 from typing import Any, NamedTuple
 
 import msgspec
@@ -63,6 +64,18 @@ class ObservedRecord(NamedTuple):
             return abs(datetime.now(UTC) - datetime.fromisoformat(self.spec.renew_time or "")).total_seconds() > seconds
         except ValueError, TypeError:  # another client wrote it
             return True
+
+
+TRANSITIONS_EPOCH = datetime(2026, 1, 1, tzinfo=UTC)
+
+
+def count_first_transitions(server_date: str | None) -> int:
+    """Return the transition count of a new Lease, from the server's `Date` header or else from this host's clock."""
+    try:
+        elapsed = parsedate_to_datetime(server_date or "") - TRANSITIONS_EPOCH
+    except ValueError, TypeError:
+        elapsed = datetime.now(UTC) - TRANSITIONS_EPOCH
+    return max(0, int(elapsed.total_seconds()))
 
 
 FORM = "%Y-%m-%dT%H:%M:%S.%fZ"

@@ -176,18 +176,14 @@ async def test_client_that_saw_deleted_lease_waits_and_continues_tokens(server: 
         assert (await granted(one, LONG)).token == 9
 
 
-async def test_fresh_client_restarts_tokens_at_1_after_lease_deletion(server: KubernetesStandin) -> None:
-    """What the documentation warns of."""
-    server.write(*NAME, SOMEBODY | {"holderIdentity": ""})
-    old, fresh = client_of(server), client_of(server)
-    async with closing(old, fresh):
-        first = await granted(old, LONG)
-        await old.release(first.token)
+async def test_fresh_client_continues_above_the_tokens_of_a_deleted_lease(server: KubernetesStandin) -> None:
+    tokens = []
+    for time_of_day in ("00:00:00", "00:01:00"):
+        server.date = f"Thu, 01 Jan 2026 {time_of_day} GMT"
+        async with closing(fresh := client_of(server)):
+            tokens.append((await granted(fresh, LONG)).token)
         server.delete(*NAME)
-        second = await granted(fresh, LONG)
-        assert (first.token, second.token) == (8, 1)
-        await fresh.release(second.token)
-        assert (await granted(old, LONG)).token == 9
+    assert tokens == [1, 61]
 
 
 async def test_waiter_is_notified_of_deletion(server: KubernetesStandin) -> None:

@@ -53,6 +53,8 @@ class Standin:
         self.fate: Callable[[Asked], Fate] = lambda _: Fate.ANSWERED
         self.instead: Said | None = None
         """Said to every request, which is not done."""
+        self.date = "Thu, 01 Jan 2026 00:00:00 GMT"
+        """The `Date` header of every response."""
         self._late: list[Asked] = []
         self.changed = threading.Condition()
         """Guards the state, and is notified when it changes."""
@@ -160,6 +162,9 @@ def _handler(standin: Standin) -> type[BaseHTTPRequestHandler]:
             self.wfile.write(text)
 
         do_GET = do_PUT = do_POST = do_DELETE = _any  # noqa: N815
+
+        def date_time_string(self, timestamp: float | None = None) -> str:
+            return standin.date
 
         def log_message(self, format: str, *args: object) -> None:
             pass
