@@ -37,6 +37,9 @@ session and cannot release a later grant.
 - A session still ends at once when its agent leaves the cluster, as a client agent does on SIGTERM. Only the *lock
   delay* then protects the holder: nobody can acquire the key for that long after its session has ended. By default, the
   delay therefore equals the TTL, and a TTL above the longest delay is refused. There is no delay after a release.
+- Consul keeps lock delays only in memory, and loses them when it restarts from a snapshot. A release empties the key,
+  whereas the end of a session leaves the holder's value, which names its delay. A client that finds such a value
+  therefore waits for that delay itself, from when it first saw it.
 - Locks are advisory. Anyone who can write the key can modify, delete or release it, whoever holds it.
 - Newer releases reject keys with characters other than letters, digits and `,-_./`, and some suffixes such as `.json`.
 - If the reply to a session's creation is lost, that session remains until its TTL expires. It holds nothing.
@@ -73,8 +76,12 @@ TOO_SHORT = re.compile(rb"Invalid Session TTL .*must be between \[([^=]+)=")
 MAX_LOCK_DELAY_SECONDS = 60.0
 FREE_LOCK_POLL_SECONDS = 1.0
 """Seconds between two hints while the key is free, because Consul does not announce the end of a lock delay."""
-INVALID_KEY = (301, 307, 308, 400)
-"""Consul redirects a path such as `a//b` to its clean form, and newer releases reject some characters."""
+BAD_REQUEST = (301, 302, 303, 307, 308, 400)
+"""The statuses of an invalid key, but also those of a wrong scheme or of a proxy that wants a login."""
+SAFE_KEY = re.compile(r"[\w,-]+(/[\w,-]+)*", re.ASCII)
+"""Consul redirects a path such as `a//b` to its clean form, and newer releases reject some characters and suffixes."""
+HOLDER_VALUE = re.compile(rb"(oneleader [0-9a-f]+)(?: ([0-9]{1,5})ms)?")
+"""The holder and its lock delay, which earlier releases omit."""
 ATTEMPTS = 3
 UNITS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "h": 3600.0}
 PART = re.compile(rf"(\d+\.?\d*)({'|'.join(UNITS)})")
@@ -91,6 +98,7 @@ class _Key(msgspec.Struct, rename="pascal"):
     modify_index: int
     lock_index: int
     session: str = ""
+    value: bytes | None = None
 
 
 class _HeldGrant(NamedTuple):
@@ -140,10 +148,15 @@ class ConsulLock:
         self._agent = Endpoints([agent], "consul", timeout, tls, self._headers, _should_retry)
         self._path = f"/v1/kv/{quote(key)}"
         self._name = f"lock {key}"
+        self._is_key_safe = SAFE_KEY.fullmatch(key) is not None
         self._value = f"oneleader {secrets.token_hex(8)}".encode()
         self._lock_delay, self._behavior = lock_delay, behavior
         self._session: _Session | None = None
         self._requested_ttl = 0
+        self._session_delay_ms = 0
+        self._abandoned_key: _Key | None = None
+        """The key as another client's ended session has left it."""
+        self._takeover_time = -math.inf
         self._held: _HeldGrant | None = None
         self._releasing: str | None = None
         """The session of a grant whose release is pending."""
@@ -159,6 +172,8 @@ class ConsulLock:
 
         async def attempt() -> tuple[Grant | None] | None:
             held = await self._read_key()
+            if self._is_delayed(held, seconds):
+                return (None,)
             if held is not None and held.session and (self._session is None or held.session != self._session.id):
                 return (None,)
             session, granted = await self._ensure_session(seconds, keep=held is not None and bool(held.session))
@@ -207,6 +222,28 @@ class ConsulLock:
         self._calls.end()
         await self._agent.close()
 
+    def find_takeover_time(self) -> float:
+        """Return the monotonic time at which the key of an ended session can be taken, or else -inf.
+
+        A caller that gives up earlier would leave it forever, because the next one starts counting again.
+        """
+        return self._takeover_time
+
+    def _is_delayed(self, key: _Key | None, ttl: float) -> bool:
+        """Return whether another client whose session has ended may still rely on its lock delay."""
+        holder = None if key is None or key.session else HOLDER_VALUE.fullmatch(key.value or b"")
+        if holder is None or holder[1] == self._value:
+            self._abandoned_key = None
+            self._takeover_time = -math.inf
+        elif key != self._abandoned_key:
+            delay = self._choose_delay(ttl) if holder[2] is None else int(holder[2]) / 1000
+            self._abandoned_key = key
+            self._takeover_time = time.monotonic() + delay
+        return time.monotonic() < self._takeover_time
+
+    def _choose_delay(self, ttl: float) -> float:
+        return min(ttl, MAX_LOCK_DELAY_SECONDS) if self._lock_delay is None else self._lock_delay
+
     # Sessions -------------------------------------------------------------------------------------------------------
 
     async def _ensure_session(self, seconds: int, *, keep: bool) -> tuple[str, float]:
@@ -227,14 +264,14 @@ class ConsulLock:
         if reply.status != 200:
             raise reply.make_unexpected_error("creating a session")
         self._session, self._requested_ttl, self._held = reply.read(_Session), seconds, None
+        self._session_delay_ms = round(self._choose_delay(granted) * 1000)
         return self._session.id, granted
 
     async def _create_session(self, seconds: float) -> Reply:
-        delay = min(seconds, MAX_LOCK_DELAY_SECONDS) if self._lock_delay is None else self._lock_delay
         request = {
             "Name": self._name,
             "TTL": f"{seconds:g}s",
-            "LockDelay": f"{round(delay * 1000)}ms",
+            "LockDelay": f"{round(self._choose_delay(seconds) * 1000)}ms",
             "Behavior": self._behavior,
             "Checks": [],  # the name of NodeChecks in older releases
             "NodeChecks": [],
@@ -280,11 +317,11 @@ class ConsulLock:
         reply = await self._agent.ask("GET", self._path, params={"consistent": ""})
         if reply.status == 404:
             return None
-        if reply.status in INVALID_KEY:
-            raise RejectedError(
-                f"{reply.make_unexpected_error('reading the key')}. Name the lock with letters, digits and `,-_./`, "
-                "and without empty, `.` or `..` parts"
-            )
+        if reply.status in BAD_REQUEST:
+            advice = "Check that the URL has the scheme and the port of Consul's HTTP API"
+            if not self._is_key_safe:
+                advice += ", and name the lock with letters, digits and `,-_./`, without empty, `.` or `..` parts"
+            raise RejectedError(f"{reply.make_unexpected_error('reading the key')}. {advice}")
         if reply.status != 200:
             raise reply.make_unexpected_error("reading the key")
         keys = reply.read(list[_Key])
@@ -293,7 +330,8 @@ class ConsulLock:
         return keys[0]
 
     async def _acquire_key(self, session: str) -> bool:
-        reply = await self._agent.ask("PUT", self._path, content=self._value, params={"acquire": session})
+        value = b"%s %dms" % (self._value, self._session_delay_ms)
+        reply = await self._agent.ask("PUT", self._path, content=value, params={"acquire": session})
         if reply.status != 200:
             raise reply.make_unexpected_error("acquiring the lock")
         return reply.body.strip() == b"true"

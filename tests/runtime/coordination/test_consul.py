@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterator
+from types import SimpleNamespace
 from typing import Any, Literal
 
 import pytest
@@ -239,13 +240,17 @@ async def test_key_reads_are_consistent(server: ConsulStandin) -> None:
 # Time ----------------------------------------------------------------------------------------------------------------
 
 
-async def test_lock_delay_applies_after_session_end_but_not_release(server: ConsulStandin) -> None:
+async def test_lock_delay_applies_after_session_end_but_not_release(
+    server: ConsulStandin, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("oneleader.runtime.coordination.consul.time", SimpleNamespace(monotonic=server.now))
     one, other = client_of(server, lock_delay=20), client_of(server, lock_delay=20)
     async with closing(one, other):
         first = await granted(one, LONG)
         await one.release(first.token)
         second = await granted(other, LONG)
         server.end_sessions()
+        assert await one.acquire(LONG) is None
         server.skipped_seconds = 19.9
         assert await one.acquire(LONG) is None
         server.skipped_seconds = 20
@@ -373,11 +378,34 @@ async def test_acl_token_is_sent_with_every_request(server: ConsulStandin) -> No
         await waiting
 
 
-async def test_redirected_key_is_rejected(server: ConsulStandin) -> None:
-    server.instead = Said(301, "Moved Permanently")
-    async with closing(one := client_of(server)):
-        with pytest.raises(RejectedError, match="Name the lock"):
+@pytest.mark.parametrize("status", [301, 400])
+@pytest.mark.parametrize("name", [KEY, "a//b", "a.json"])
+async def test_bad_request_is_blamed_only_on_a_doubtful_name(server: ConsulStandin, status: int, name: str) -> None:
+    server.instead = Said(status, "no")
+    async with closing(one := ConsulLock(f"http://127.0.0.1:{server.port}", name)):
+        with pytest.raises(RejectedError) as error:
             await one.acquire(10)
+    assert ("name the lock" in str(error.value)) == (name != KEY)
+
+
+@pytest.mark.parametrize(("is_earlier_release", "delay"), [(False, 60), (True, 10)])
+async def test_client_waits_for_a_lock_delay_that_consul_has_forgotten(
+    server: ConsulStandin, monkeypatch: pytest.MonkeyPatch, is_earlier_release: bool, delay: int
+) -> None:
+    now = 0.0
+    monkeypatch.setattr("oneleader.runtime.coordination.consul.time", SimpleNamespace(monotonic=lambda: now))
+    holder, waiter = client_of(server, lock_delay=None), client_of(server, lock_delay=None)
+    async with closing(holder, waiter):
+        await granted(holder, 60)
+        if is_earlier_release:
+            key(server).value = b"oneleader 0123456789abcdef"
+        server.end_sessions()
+        server.delayed.clear()
+        assert await waiter.acquire(10) is None
+        assert waiter.find_takeover_time() == delay
+        now = delay
+        await waiter.release((await granted(waiter, 10)).token)
+        await granted(holder, 60)
 
 
 async def test_key_rejected_by_newer_consul_is_reported(server: ConsulStandin) -> None:
