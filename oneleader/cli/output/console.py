@@ -21,6 +21,7 @@ from oneleader.api.loading import find_spec_file, load
 from oneleader.cli.output.annotations import annotate_diagnostics
 from oneleader.cli.output.atomic_write import write_whole
 from oneleader.cli.output.formats import CHART, MAX_CHART_COLUMNS, TRACES, supports_box_drawing
+from oneleader.cli.output.receipts import choose_copy_path, may_lose_edit, record_output
 from oneleader.cli.output.terminal import unwrap_stream
 from oneleader.modelcheck.render.layout import fit_line
 from oneleader.modelcheck.search.verdict import BAD_INPUT, EXIT_STATUS, Answer
@@ -28,7 +29,6 @@ from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.outputs.guard import ForeignFileError, mark_as_own, require_replaceable
 from oneleader.outputs.kinds import Kind
-from oneleader.outputs.receipts import choose_copy_path, may_lose_edit, record_output
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.control_characters import replace_controls
 from oneleader.spec.diagnostics import Diagnostic, SpecError

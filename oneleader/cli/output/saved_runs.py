@@ -8,10 +8,10 @@ from pathlib import Path
 
 from oneleader.cli.output.console import exit_on_error, print_prose, write
 from oneleader.cli.output.formats import JSON, TRACES
+from oneleader.cli.output.receipts import choose_copy_path
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.outputs import kinds
 from oneleader.outputs.guard import is_replaceable, is_stream, mark_as_own
-from oneleader.outputs.receipts import choose_copy_path
 from oneleader.spec.shell import quote_path
 from oneleader.spec.source import Source
 

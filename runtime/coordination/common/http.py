@@ -120,11 +120,10 @@ class Endpoints:
         requests = [asyncio.ensure_future(send(url)) for url in self._urls]
         try:
             async for request in asyncio.as_completed(requests):
-                if isinstance(result := request.result(), Reply):
+                if isinstance(request.result(), Reply):
                     break
             else:
-                assert isinstance(result, UnavailableError)
-                raise result
+                raise UnavailableError(str(requests[-1].result()))
             await asyncio.wait(requests, timeout=grace_seconds)
         finally:
             for request in requests:
