@@ -56,12 +56,17 @@ def test_witness_is_saved_and_every_earlier_counterexample_is_kept(option, check
     assert saved.name in check("--trace", saved.name, text=fixed).stderr
     assert saved.read_text() == first
     second = first + "\n"
-    for earlier in (first, second, first, "", first.replace('"violated"', '"witnessed"')):
+    edited = first.replace('"violated"', '"witnessed"')
+    for earlier in (first, second, first, "", edited):
         saved.write_text(earlier)
         assert check(option, "high", "--trace", saved.name, text=fixed).returncode == 0
         assert saved.read_text() != earlier
     copies = {path.name: path.read_text() for path in tmp_path.glob("run.*.json")}
-    assert copies == {"run.counterexample-1.json": first, "run.counterexample-2.json": second}
+    assert copies == {
+        "run.counterexample-1.json": first,
+        "run.counterexample-2.json": second,
+        "run.kept-1.json": edited,
+    }
 
 
 @pytest.mark.parametrize(
