@@ -81,7 +81,8 @@ def state_answer(upgrade: Upgrade, old: str, new: str) -> str:
     answer, needs = _describe_answer(upgrade, old, new), upgrade.needs
     if (smaller := upgrade.smaller) is not None and smaller.answer is Answer.HOLDS:
         lowest, real = (describe_bounds(own.rolling.decisive.model) for own in (smaller, upgrade))
-        known = f"{_describe_answer(smaller, old, new)} {lowest}{format_condition(smaller.needs)}"
+        evidence = describe_evidence(smaller.scenarios[-1])
+        known = f"{_describe_answer(smaller, old, new)} {lowest} ({evidence}){format_condition(smaller.needs)}"
         answer, needs = f"{known}; the time was up, so the answer for {real} is unknown", ()
     elif upgrade.has_lowest_bounds:
         answer += f"; there was time to check only {describe_bounds(upgrade.rolling.decisive.model)}"

@@ -194,11 +194,16 @@ class Upgrade:
 
 @immutable
 class _Scenario:
-    """A mixed cluster, and the options with which to check it."""
+    """A mixed cluster, and the options with which to check it.
+
+    The walks take the cluster from `build_walked`, which has the real bounds even if the searches have the lowest.
+    Both rounds of `check_smallest_first` therefore share them.
+    """
 
     cluster: MixedCluster
     options: Options
     sizes: tuple[Sizes, ...]
+    build_walked: Callable[[], MixedCluster]
 
     def check(self, background: BackgroundExplorer | None = None) -> ScenarioResult:
         cluster = self.cluster
@@ -209,8 +214,9 @@ class _Scenario:
         result = ScenarioResult(cluster, verdict)
         if result.answer is not Answer.HOLDS:
             return result
-        verdict, untested = walk_sizes(cluster, verdict, self.sizes, self.options)
-        result = ScenarioResult(cluster, verdict, untested=untested)
+        walked = self.build_walked()
+        verdict, untested = walk_sizes(walked, verdict, self.sizes, self.options)
+        result = ScenarioResult(walked if verdict.answer is Answer.VIOLATED else cluster, verdict, untested=untested)
         if result.answer is not Answer.HOLDS:
             return result
         return replace(result, tested=tuple(item for item in self.sizes if item not in (*result.checked, *untested)))
@@ -320,9 +326,16 @@ def _check_scenarios(
     assumes_bounds = REBASED not in options.choice.reductions
 
     def plan(first: Protocol, second: Protocol, mode: UpgradeMode, claims: frozenset[str] = world.claims) -> _Scenario:
-        cluster = build_mixed_cluster(first, second, replace(world, by_old=first is new, claims=claims), mode)
+        own = replace(world, by_old=first is new, claims=claims)
+        cluster = build_mixed_cluster(first, second, own, mode)
+
+        def build_walked() -> MixedCluster:
+            if own.max_bound is None:
+                return cluster
+            return build_mixed_cluster(first, second, replace(own, max_bound=None), mode)
+
         prover = ScheduleProver(assumes_bounds=assumes_bounds, lemmas=cluster.lemmas)
-        return _Scenario(cluster, replace(options, recovery_prover=prover), world.sizes)
+        return _Scenario(cluster, replace(options, recovery_prover=prover), world.sizes, build_walked)
 
     def check_scenario(first: Protocol, second: Protocol, mode: UpgradeMode, label: str) -> ScenarioResult:
         on_scenario(label)

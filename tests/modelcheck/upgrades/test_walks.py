@@ -71,6 +71,20 @@ def test_upgrade_is_unknown_if_its_walks_are_stopped(write, monkeypatch):
     assert run_cli(*UPGRADE).returncode == UNKNOWN
 
 
+def test_searches_with_the_lowest_bounds_share_their_walks_with_the_others(write, monkeypatch):
+    def walk_sizes(cluster, verdict, sizes, options):
+        walked.append(cluster.protocol)
+        return walks.Walked(verdict, {})
+
+    walked = []
+    monkeypatch.setattr(check, "walk_sizes", walk_sizes)
+    text = FIRST.replace("    leads", "    runs: nat = 0\n    leads", 1).replace("1 node", "1 node, runs <= 2")
+    write(*[text + "action run: runs := runs + 1\n"] * 2)
+    assert run_cli(*UPGRADE, "--no-back", "--total-time", "3600").returncode == HOLDS
+    lowest, real = walked
+    assert lowest == real
+
+
 def test_size_that_cannot_be_tested_is_refused(write, monkeypatch):
     write(FIRST + "assume few: size(node) <= 2\n", LAST_OF_FOUR)
     upgrade = verify([1, 2, 3])
