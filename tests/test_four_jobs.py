@@ -60,7 +60,9 @@ def test_generated_nodes_fail_over(spec, tmp_path):
     cluster = Nodes(["env", f"PYTHONPATH={tmp_path}", sys.executable, "-m", "elector"], tmp_path)
     try:
         for number in (1, 2, 3):
-            cluster.file(number).write_text(f"exclusive = false\nbootstrap = 'all'\n{cluster.file(number).read_text()}")
+            cluster.file(number).write_text(
+                f"exclusive = false\nbootstrap = 'disposable'\n{cluster.file(number).read_text()}"
+            )
             cluster.start(number)
         leader, token = eventually(cluster.leader, "a leader")
         cluster.kill(leader)

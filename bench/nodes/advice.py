@@ -161,7 +161,7 @@ async def _start(environment: Environment, timers: Timers, package: Path | None)
     def command(folder: Path, me: int, own_ports: Sequence[int], reach: Callable[[int, int], int]) -> list[str]:
         *_, config = plain.command(folder, me, own_ports, reach)
         if package is not None:  # Its nodes keep what inputs have set, so by default they wait for `init`.
-            Path(config).write_text(f'bootstrap = "all"\n{Path(config).read_text("utf-8")}', "utf-8")
+            Path(config).write_text(f'bootstrap = "disposable"\n{Path(config).read_text("utf-8")}', "utf-8")
         return [
             sys.executable,
             "-m",

@@ -40,7 +40,9 @@ class Cluster:
         ports = {f"node{number}": port for number, port in enumerate(free_ports(size), 1)}
         self.names = tuple(ports)
         members = "".join(f'{name} = "127.0.0.1:{port}"\n' for name, port in ports.items())
-        config = f'cluster = "example"\nstate = "{{node}}.state"\nbootstrap = "all"\n{settings}\n[members]\n{members}'
+        config = (
+            f'cluster = "example"\nstate = "{{node}}.state"\nbootstrap = "disposable"\n{settings}\n[members]\n{members}'
+        )
         (directory / "node.toml").write_text(config)
 
     def list_events(self, *kinds: str) -> list[list[str]]:

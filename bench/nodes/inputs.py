@@ -124,7 +124,12 @@ class Cluster:
 @contextlib.asynccontextmanager
 async def open_cluster(directory: Path, sync_ms: int) -> AsyncIterator[Cluster]:
     members = {name: f"127.0.0.1:{port}" for name, port in zip(NAMES, free_ports(len(NAMES)), strict=True)}
-    config = {"cluster": "bench", "state": f"{directory}/{sync_ms}-{{node}}", "members": members, "bootstrap": "all"}
+    config = {
+        "cluster": "bench",
+        "state": f"{directory}/{sync_ms}-{{node}}",
+        "members": members,
+        "bootstrap": "disposable",
+    }
     (directory / "config.json").write_text(json.dumps(config))
     cluster, syncs = Cluster(), Syncs(directory, len(NAMES), Random(0))
     async with contextlib.AsyncExitStack() as stack:

@@ -64,7 +64,7 @@ async def run_node(config: Path) -> None:
     """Run a service whose work fails on the preferred node while the file `broken` exists."""
     folder = config.parents[1]
     sys.path.insert(0, str(folder.parent))
-    settings = tomllib.loads(config.read_text(encoding="utf-8")) | {"bootstrap": "all"}
+    settings = tomllib.loads(config.read_text(encoding="utf-8")) | {"bootstrap": "disposable"}
     election = import_module(PACKAGE).AsyncElection(settings)
     me = str(election.settings.me)
 

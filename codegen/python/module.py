@@ -18,6 +18,7 @@ from oneleader.codegen.python.history_variables import find_history_variables
 from oneleader.codegen.python.names import attribute_name, class_name, enum_names, module_name
 from oneleader.codegen.python.quoting import format_module_summary, source_name
 from oneleader.codegen.python.statements import Emission
+from oneleader.codegen.python.supplied_variables import find_supplied_variables
 from oneleader.codegen.python.template_values import (
     UNCHECKED,
     AssumedCondition,
@@ -228,6 +229,7 @@ def build_process_module(
         if (variable.whole or variable.name) in support.restored and variable.name not in (support.rejoining or ())
     ]
     history = find_history_variables(protocol, kind) if restored else set()
+    supplied = find_supplied_variables(protocol, kind) if support.rejoining and not restored else {}
     return KindModule(
         about=format_module_summary(protocol, f"The state machine of a {kind.name} in {protocol.name}"),
         spec=source_name(protocol),
@@ -283,6 +285,10 @@ def build_process_module(
         skipping=tuple(map(attribute_name, support.skipping or ())),
         restored=tuple(f'"{attribute_name(item.name)}": {format_number_range(item.type)}' for item in restored),
         optional=tuple(f'"{attribute_name(item.name)}"' for item in restored if item.name in history),
+        supplied=tuple(
+            f'"{attribute_name(item.name)}": ({format_number_range(item.type)}, {json.dumps(inputs)})'
+            for item, inputs in supplied.items()
+        ),
         raised=tuple(map(attribute_name, support.raised))
         if protocol.leader and protocol.leader.kind == kind.name
         else (),

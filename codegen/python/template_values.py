@@ -72,6 +72,7 @@ class RuntimeSupport:
         restored: The declared variables whose values must be confirmed before a node rejoins.
         raised: The term and its copies, if a node may skip terms although no variable is proved to hold its vote.
         shifts_terms: Whether the election is the same from any first term, if only the term and its copies are raised.
+        orders_terms: Whether other variables hold terms too, but terms are only compared and have constants added.
     """
 
     unmet: str = "the spec meets the obligations of leader leases"
@@ -83,6 +84,7 @@ class RuntimeSupport:
     restored: tuple[str, ...] = ()
     raised: tuple[str, ...] = ()
     shifts_terms: bool = False
+    orders_terms: bool = False
 
 
 UNCHECKED = RuntimeSupport()
@@ -175,6 +177,8 @@ class KindModule:
     """The source of each entry of `Rejoining.restored`."""
     optional: tuple[str, ...]
     """The source of each entry of `Rejoining.optional`."""
+    supplied: tuple[str, ...]
+    """The source of each entry of `Rejoining.supplied`."""
     raised: tuple[str, ...]
     term: str
     """The attribute for `RuntimeSupport.term`, or an empty string."""

@@ -101,6 +101,16 @@ def can_shift(protocol: Protocol, variables: Collection[str]) -> bool:
     return any({place for place in group if place[0] == "variable"} == shifted for group in groups)
 
 
+def can_skip(protocol: Protocol, term: str) -> bool:
+    """Return whether a spec only compares the numbers that its term flows into, and adds constants to them.
+
+    No step then depends on how large a term is. Unlike `can_shift`, this allows other variables to hold terms.
+    """
+    assert protocol.leader is not None
+    groups = _trace_steps(protocol).shiftable().values()
+    return any(("variable", protocol.leader.kind, term) in group for group in groups)
+
+
 def _build_flow_graph(model: Model) -> _FlowGraph:
     protocol = model.protocol
     flows = _trace_steps(protocol)

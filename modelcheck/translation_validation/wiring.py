@@ -152,14 +152,14 @@ def _describe_runtime_support(
                 if len(list_arguments(call, *required)) == len(required):
                     arguments = [*list_arguments(call, "term", "vote", "largest_size"), *_list_variables(call, stored)]
                     yield entry, f"Rejoining({', '.join(arguments)})"
-            case ast.keyword("shifts_terms"):
-                yield "shifts_terms", "True"
+            case ast.keyword("shifts_terms" | "orders_terms" as entry):
+                yield entry, "True"
             case _:
                 pass
 
 
 def _list_variables(call: ast.Call, stored: Mapping[str, types.Type]) -> Iterator[str]:
-    """Yield the only acceptable form of the arguments `restored`, `optional` and `copies` of a `Rejoining`."""
+    """Yield the only acceptable form of each argument of a `Rejoining` that lists variables."""
     rebuilt = {item.value.value for item in call.keywords if isinstance(item.value, ast.Constant)}
     for item in call.keywords:
         if item.arg == "restored":
@@ -168,9 +168,25 @@ def _list_variables(call: ast.Call, stored: Mapping[str, types.Type]) -> Iterato
         elif item.arg == "optional" and isinstance(item.value, ast.Tuple):  # Rejoining is proved for any values.
             listed = (str(name.value) for name in item.value.elts if isinstance(name, ast.Constant))
             yield f"optional={tuple(name for name in listed if name in stored and name not in rebuilt)!r}"
+        elif item.arg == "supplied" and isinstance(item.value, ast.Dict):  # It only keeps a node from leading.
+            entries = (
+                f"{key.value!r}: ({_format_range(stored[str(key.value)])}, {ast.unparse(value.elts[-1])})"
+                for key, value in zip(item.value.keys, item.value.values, strict=True)
+                if isinstance(key, ast.Constant) and key.value in stored.keys() - rebuilt and _lists_inputs(value)
+                if isinstance(value, ast.Tuple)
+            )
+            yield f"supplied={{{', '.join(entries)}}}"
         elif item.arg == "copies" and isinstance(item.value, ast.Tuple):
             copies = (str(copy.value) for copy in item.value.elts if isinstance(copy, ast.Constant))
             yield f"copies={tuple(name for name in copies if isinstance(stored.get(name), types.NatType))!r}"
+
+
+def _lists_inputs(entry: ast.expr) -> bool:
+    match entry:
+        case ast.Tuple([_, ast.List(names)]):
+            return all(isinstance(name, ast.Constant) for name in names)
+        case _:
+            return False
 
 
 def _format_range(type_: types.Type) -> str:

@@ -11,7 +11,7 @@ from enum import Enum
 from typing import TYPE_CHECKING
 
 from oneleader.api.generability import find_generation_obstacle
-from oneleader.modelcheck.analysis.shiftable_numbers import can_shift
+from oneleader.modelcheck.analysis.shiftable_numbers import can_shift, can_skip
 from oneleader.modelcheck.proof.search.guarantees.prove import prove_guarantees
 from oneleader.modelcheck.proof.trusted.runtime_models.basis import find_roles
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import describe_confirmations, describe_unmet
@@ -155,4 +155,6 @@ def check_runtime_support(protocol: Protocol, *, is_upgrade: bool = False, jobs:
         basis = lease.basis if lease is not None and lease.unmet in ("", UPGRADE_UNMET) else None
         support = replace(support, raised=list_skipped_variables(protocol, basis))
     terms = (support.rejoining or support.skipping or ())[:1] or support.raised
-    return replace(support, shifts_terms=bool(terms) and can_shift(protocol, terms))
+    if terms and can_shift(protocol, terms):
+        return replace(support, shifts_terms=True)
+    return replace(support, orders_terms=bool(terms) and can_skip(protocol, terms[0]))

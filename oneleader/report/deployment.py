@@ -130,6 +130,8 @@ def _describe_operation(evidence: Evidence, deployment: Deployment) -> Iterator[
     floor = _mark_default(str(deployment.tokens_above), settings.tokens_above)
     if deployment.is_clock_covered:
         yield build_row("tokens-above", floor, Coverage.FULL, "clock_tokens")
+    elif deployment.tokens_above == "clock" and settings.tokens_above is None:
+        yield build_row("tokens-above", floor, Coverage.PARTIAL, "clock_start")
     elif deployment.tokens_above:
         yield build_row("tokens-above", floor, Coverage.PARTIAL, "tokens_above")
     if settings.grants_locks:

@@ -172,7 +172,7 @@ class NodeSettings(Part, frozen=True):
     uses_lock_service: bool
     # None means that the key is absent. The defaults are those of the formats that lack these fields.
     actions: tuple[str, ...] | None = ()
-    bootstrap: Literal["quorum", "all", "command"] | None = "quorum"
+    bootstrap: Literal["quorum", "all", "command", "disposable"] | None = "quorum"
     wanted_members: tuple[str, ...] = ()
     tokens_above: int | Literal["clock"] | None = 0
     grants_locks: bool = False

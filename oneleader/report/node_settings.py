@@ -123,7 +123,6 @@ def resolve_deployment(
     Raises:
         ConfigError: Such a node would refuse to start.
     """
-    from oneleader.runtime.configuration.first_start import can_start_from_clock
     from oneleader.runtime.configuration.reading import Config, settings_of
 
     leading = protocol.kinds[0].name if protocol.leader is None else protocol.leader.kind
@@ -145,7 +144,7 @@ def resolve_deployment(
             clock_drift=settings.clock_drift,
             exclusive=settings.exclusive if is_strict else False,
             actions=settings.actions,
-            bootstrap=settings.bootstrap,
+            bootstrap=None if settings.bootstrap == "quorum" else settings.bootstrap,
             wanted_members=settings.wanted_members,
             tokens_above=settings.tokens_above,
             locks=f"{PLACEHOLDER_HOST}:0" if settings.grants_locks else None,
@@ -166,7 +165,7 @@ def resolve_deployment(
         validated.warnings,
         validated.config.bootstrap,
         validated.config.tokens_above or 0,
-        can_start_from_clock(kinds),
+        any(process.shifts_terms for process in kinds.values()),
     )
 
 

@@ -17,6 +17,10 @@ class Scope:
 
     is_thorough: bool = False
 
+    def has_earlier_first_start(self) -> bool:
+        """Return whether a new cluster starts as it did until 0.10.0."""
+        return False
+
     def is_strict(self) -> bool:
         """Return whether the spec and the settings are judged as `check` and a node do by default today."""
         return True

@@ -172,14 +172,15 @@ def _ask_node(
         print_fitted(f"{name}: {problem}", sys.stderr)
         return BAD_CONFIG
     process = processes[settings.me.kind]
-    if request.restored is not None and not (process.rejoining and process.rejoining.restored):
+    rejoining = process.rejoining
+    if request.restored is not None and not (rejoining and (rejoining.restored or rejoining.supplied)):
         obstacle = f"nodes of {process.protocol} never wait for restored data"
     elif request.subcommand == "members" and not lets_members_change(process):
         obstacle = f"{process.protocol} has fixed membership, because its spec does not use `founders`"
     elif request.leader is not None and not can_choose_successor(process):
         obstacle = describe_missing_transfer(process.protocol, process.kind)
     else:
-        return ask(Path(settings.config.state), request, is_strict=request.remove is not None and options.strict)
+        return ask(Path(settings.config.state), request)
     print_fitted(f"{name}: {obstacle}", sys.stderr)
     return BAD_CONFIG
 

@@ -90,13 +90,15 @@ class ClusterParts:
         settings: Settings,
         surroundings: Surroundings,
         allow_dialling: Callable[[bool], None],
-        on_dispute: Callable[[], None],
+        on_withdrawal: Callable[[], None],
     ) -> None:
         """Add the parts of a node that has connections to its peers, which the client of a lock service has not."""
         replica = self._replica
         if lets_members_change(replica.process):
             self.removals = Removals(settings, replica, self.registry, self.ages, self._tell, allow_dialling)
-        self.admission = Admission(settings, replica, self.registry, self.ages, surroundings, on_dispute)
+        self.admission = Admission(
+            settings, replica, self.registry, self.ages, surroundings, on_withdrawal, self.trusts
+        )
 
     def start(self) -> None:
         """Take the replica's first step, and then handle the messages that have waited for it."""

@@ -21,12 +21,29 @@ def choose_first_start(config: Config, kinds: Mapping[str, Process[Any, Any]]) -
     has_state = config.coordination is None and keeps_state(kinds)
     floor = config.tokens_above
     if floor is None:
-        floor = "clock" if has_state and config.locks is None and can_start_from_clock(kinds) else 0
-    bootstrap = None if config.bootstrap == "quorum" else config.bootstrap
-    if has_state and bootstrap is None:
-        is_harmless = floor == "clock" and not config.founders and not any(map(_has_data, kinds.values()))
-        bootstrap = "all" if is_harmless else "command"
+        floor = "clock" if has_state and can_start_from_clock(kinds) else 0
+    bootstrap = config.bootstrap
+    if has_state and _has_data(kinds) and bootstrap != "disposable":
+        bootstrap = "command"
+    elif has_state and bootstrap is None:
+        bootstrap = "all" if floor == "clock" and config.locks is None and not config.founders else "command"
     return msgspec.structs.replace(config, tokens_above=floor, bootstrap=bootstrap)
+
+
+def warn_about_first_start(asked: Config, chosen: Config) -> list[str]:
+    """Return a warning if `choose_first_start` has overruled a setting."""
+    if (asked.bootstrap, chosen.bootstrap) != ("all", "command"):
+        return []
+    return ['`bootstrap = "all"` has no effect, because a new cluster with data waits for `init`. Remove that line']
+
+
+def lacks_floor(asked: Config, chosen: Config, kinds: Mapping[str, Process[Any, Any]]) -> bool:
+    """Return whether a new cluster could start at any term, but neither the clock nor a setting says at which."""
+    return asked.tokens_above is None and chosen.tokens_above == 0 and can_skip_terms(kinds)
+
+
+def can_skip_terms(kinds: Mapping[str, Process[Any, Any]]) -> bool:
+    return any(process.rejoining or process.skipping for process in kinds.values())
 
 
 def keeps_state(kinds: Mapping[str, Process[Any, Any]]) -> bool:
@@ -35,11 +52,15 @@ def keeps_state(kinds: Mapping[str, Process[Any, Any]]) -> bool:
 
 
 def can_start_from_clock(kinds: Mapping[str, Process[Any, Any]]) -> bool:
-    """Return whether a spec's token is a term that can start at any value without changing the election."""
-    return any(process.shifts_terms for process in kinds.values())
+    """Return whether a spec's token is a term whose size plays no part in the election."""
+    return any(process.shifts_terms or process.orders_terms for process in kinds.values())
 
 
-def _has_data(process: Process[Any, Any]) -> bool:
+def _has_data(kinds: Mapping[str, Process[Any, Any]]) -> bool:
+    return any(map(_stores_data, kinds.values()))
+
+
+def _stores_data(process: Process[Any, Any]) -> bool:
     """Return whether a second start would erase more than the term and the vote."""
     election = process.rejoining or process.skipping
     rebuilt = () if election is None else (election.term, election.vote, *election.copies)
@@ -48,14 +69,12 @@ def _has_data(process: Process[Any, Any]) -> bool:
 
 def _validate_first_start(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> None:
     """Raise `ConfigError` if `tokens-above` or `bootstrap` could have no effect."""
-    if config.tokens_above and (
-        config.coordination is not None or not any(kind.rejoining or kind.skipping for kind in kinds.values())
-    ):
+    if config.tokens_above and (config.coordination is not None or not can_skip_terms(kinds)):
         raise ConfigError(
             f"tokens-above: nodes of {next(iter(kinds.values())).protocol} cannot skip terms, which needs a token that "
             "is a durable term. Remove this setting. If you are starting over, reset your fences instead"
         )
-    if config.bootstrap in (None, "quorum"):
+    if config.bootstrap is None:
         return
     if config.coordination is not None:
         raise ConfigError("bootstrap: a client of a lock service has no members; remove this setting")

@@ -15,6 +15,7 @@ from oneleader.runtime.configuration.given import GivenValue
 from oneleader.runtime.configuration.member_names import find_own_name, name_addresses
 
 DEFAULT_HANDOVER_SECONDS = 5.0
+MAX_FLOOR = 2**62
 
 
 class TlsConfig(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -90,20 +91,20 @@ class Config(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename="ke
     """The time that a leadership block may take to end once it is cancelled: by default 100 ms, or 5 s in a thread."""
     clock_drift: str | int | float | None = None
     """How much any node's clock may run fast or slow, `1 %` by default."""
-    tokens_above: Annotated[int, msgspec.Meta(ge=0, le=2**62)] | Literal["clock"] | None = None
+    tokens_above: Annotated[int, msgspec.Meta(ge=0, le=MAX_FLOOR)] | Literal["clock"] | None = None
     """A number that every later fencing token exceeds, for starting over after too many disks were lost.
 
-    With `clock`, that is the time at which the cluster is founded, in microseconds since the Unix epoch.
+    With `clock`, that is the time at which the cluster is founded or resumes (see `runtime.cluster.token_clock`).
     `first_start` chooses the default.
     """
     previous_spec: str | None = None
     """The hash of the spec text that wrote the state file, for a file from a release that did not record it."""
     actions: tuple[str, ...] | None = None
     """The actions of the spec that the node runs whenever their guards are true. The application may run the others."""
-    bootstrap: Literal["quorum", "all", "command"] | None = None
+    bootstrap: Literal["all", "command", "disposable"] | None = None
     """Whether a cluster is founded once `all` members are present and empty, or also needs the `command` `init`.
 
-    `first_start` chooses the default. `quorum` is ignored by a node that has state, and refused by any other.
+    `first_start` chooses the default. A cluster with data needs the command unless it is `disposable`.
     """
     handover: str | int | float | None = None
     """The time that a hand-over of several steps may take before the leader steps down without it, 5 s by default."""
@@ -118,7 +119,7 @@ class Config(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename="ke
 
 KEYS = tuple(field.encode_name for field in msgspec.structs.fields(Config))
 TEST_CLUSTER_KEY = "belongs to a test cluster"
-CHOICES = {"bootstrap": '"all" or "command"', "tokens-above": 'a number from 0 to 2^62, or "clock"'}
+CHOICES = {"bootstrap": '"all", "command" or "disposable"', "tokens-above": 'a number from 0 to 2^62, or "clock"'}
 
 
 def convert_document(document: dict[str, Any], node: str | None) -> Config:

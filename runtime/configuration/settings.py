@@ -55,10 +55,10 @@ class Settings(msgspec.Struct, frozen=True):
     old_given: GivenValues = {}
     """The constants of the spec that this one replaces, as far as the configuration has them."""
     origin: Origin = Origin()
-    needs_state: bool = False
-    """Whether the configuration has `bootstrap = "quorum"`, with which a node must not create its state."""
+    lacks_floor: bool = False
+    """Whether `init` has to be told a number that the tokens must exceed."""
     asks_for_all: bool = False
-    """Whether the configuration itself sets `bootstrap` to `"all"` or `"command"`, which are otherwise defaults."""
+    """Whether the configuration itself sets `bootstrap`."""
 
     @property
     def everyone(self) -> dict[str, frozenset[int]]:

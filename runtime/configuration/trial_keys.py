@@ -22,4 +22,4 @@ def choose_required_keys(kinds: Mapping[str, Process[Any, Any]], names: Collecti
 
 def choose_founding_keys(kinds: Mapping[str, Process[Any, Any]]) -> dict[str, Any]:
     """Return the keys with which a new cluster needs no `init`, and starts at the first term."""
-    return {"bootstrap": "all", "tokens-above": 0} if keeps_state(kinds) else {}
+    return {"bootstrap": "disposable", "tokens-above": 0} if keeps_state(kinds) else {}

@@ -11,7 +11,7 @@ import msgspec
 
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.runtime.configuration.exclusion import require_exclusion
-from oneleader.runtime.configuration.first_start import choose_first_start
+from oneleader.runtime.configuration.first_start import choose_first_start, lacks_floor, warn_about_first_start
 from oneleader.runtime.configuration.given import bind_given, check_assumptions, parse_given
 from oneleader.runtime.configuration.lock_client import can_use_lock_service, validate_client_config
 from oneleader.runtime.configuration.member_names import HostName, number_changing_members, number_members, parse_name
@@ -53,8 +53,8 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     me = names.get(config.node) or parse_name(config.node, kinds, "node")
     if config.http is not None:
         _parse_address(config.http, "http")
-    asked_bootstrap = config.bootstrap
-    config = choose_first_start(config, kinds)
+    asked = config
+    config = choose_first_start(asked, kinds)
     if config.previous_spec is not None and not re.fullmatch("[0-9a-f]{12,64}", config.previous_spec):
         raise ConfigError(
             f"previous-spec: invalid hash {config.previous_spec!r}; expected the 12 hexadecimal digits that the "
@@ -85,6 +85,7 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     _validate_lock_hosting(config, kinds[me.kind], (listen, *addresses.values()))
     timers, warnings = parse_timers(config, kinds[me.kind], kinds)
     warnings += _warn_about_even_size(kinds[me.kind], len(founders) or sizes[me.kind])
+    warnings += warn_about_first_start(asked, config)
     if config.longest_lease is not None and config.locks is None:
         warnings.append("longest-lease has no effect unless `locks` is set")
     own_timers, counts = timers[me.kind], {**sizes, me.kind: max(sizes[me.kind], len(founders))}
@@ -105,8 +106,8 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
         lease_terms=lease_terms,
         actions=actions,
         old_given=old_given,
-        needs_state=asked_bootstrap == "quorum" and config.bootstrap is not None,
-        asks_for_all=asked_bootstrap in ("all", "command"),
+        lacks_floor=lacks_floor(asked, config, kinds),
+        asks_for_all=asked.bootstrap is not None,
     )
 
 
@@ -139,7 +140,7 @@ def _validate_lock_hosting(config: Config, process: Process[Any, Any], used: Col
     """Raise `ConfigError` if the node cannot grant the locks that `locks` asks for."""
     if config.locks is None:
         return
-    if config.tokens_above == "clock" or (config.tokens_above or 0) > MAX_TERM // 2:
+    if isinstance(config.tokens_above, int) and config.tokens_above > MAX_TERM // 2:
         raise ConfigError(
             f"tokens-above: a node that grants `locks` needs terms below {MAX_TERM + 1}, because their tokens "
             f"contain the term; use a number of at most {MAX_TERM // 2}"

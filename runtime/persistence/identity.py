@@ -19,6 +19,7 @@ from oneleader.runtime.persistence.errors import ForeignStateError
 from oneleader.runtime.persistence.recovery_advice import (
     CHANGE_MEMBERS,
     KEEP_FILE,
+    UNUSED_FILE,
     advise_on_cluster_name,
     advise_on_previous_spec,
 )
@@ -88,6 +89,8 @@ def adopt_state(
     identity: Identity,
     inherited: PredecessorState | None,
     previous_spec: str | None,
+    *,
+    is_unused: bool = False,
 ) -> tuple[Identity, dict[str, bytes]]:
     """Return the identity and the fields to store in a file from now on, or raise `ForeignStateError`."""
     accepted = (identity,) if inherited is None else (identity, inherited.identity)
@@ -95,11 +98,11 @@ def adopt_state(
     if inherited is not None and not _find_mismatches(inherited.identity, stored_identity):
         fields = dict(inherited.taken(fields))
     elif inherited is not None and _find_mismatches(inherited.identity, stored_identity) == ["size"]:
-        check_identity(path, inherited.identity, stored_identity, inherited.other_size)
+        check_identity(path, inherited.identity, stored_identity, inherited.other_size, is_unused=is_unused)
     elif inherited is not None and _has_other_constants(inherited.identity, identity, stored_identity):
-        check_identity(path, inherited.identity, stored_identity)
+        check_identity(path, inherited.identity, stored_identity, is_unused=is_unused)
     else:
-        check_identity(path, identity, stored_identity)
+        check_identity(path, identity, stored_identity, is_unused=is_unused)
     if not _find_mismatches(identity, stored_identity) and stored_identity["spec"] not in identity.spec:
         # The release that wrote the file knows only this identity, and needs it for a rollback.
         identity = replace(identity, spec=(stored_identity["spec"], *identity.spec))
@@ -141,7 +144,9 @@ def _add_text_hash(
     )
 
 
-def check_identity(path: Path, identity: Identity, stored: Mapping[str, str], other_size: str = "") -> None:
+def check_identity(
+    path: Path, identity: Identity, stored: Mapping[str, str], other_size: str = "", *, is_unused: bool = False
+) -> None:
     expected = describe_identity(identity)
     names = _find_mismatches(identity, stored)
     if not names:
@@ -154,6 +159,8 @@ def check_identity(path: Path, identity: Identity, stored: Mapping[str, str], ot
         text.partition(FOUNDED_BY)[0].partition(CONFIGURED_WITH)[0]
         for text in (identity.cluster, stored.get("cluster", ""))
     )
+    if is_unused and "process" not in names:
+        raise ForeignStateError(f"{path} was created for another {names[0]}: {differences}.\n{UNUSED_FILE}")
     if own_cluster != stored_cluster and "process" not in names and "protocol" not in names:
         advice = advise_on_cluster_name(own_cluster, stored_cluster)
         raise ForeignStateError(f"{path} holds the state of another cluster: {differences}.\n{advice}")

@@ -10,6 +10,10 @@ from oneleader.runtime.protocol.process import Name
 KEEP_FILE: Final = (
     "Do not delete the file or use a backup: a node that forgets its votes can help elect a second leader."
 )
+UNUSED_FILE: Final = (
+    "This file has never been used in an election. If `cluster`, [members], [given] and the package are right now, "
+    "move the file away, with its `-journal` file if there is one."
+)
 CHECK_PATH: Final = "Check the `state` path and that its disk is mounted."
 KEEP_TOKENS: Final = "Starting over erases the durable state of all nodes, and can reset the fencing tokens."
 START_OVER: Final = 'Without a majority, follow "Start over after too many losses" in the manual.'

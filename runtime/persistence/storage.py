@@ -120,6 +120,7 @@ class Storage:
         previous_spec: str | None = None,
         validate: Callable[[Mapping[str, bytes]], None] = lambda _: None,
         measure_age: Callable[[Mapping[str, bytes]], int] = lambda _: 0,
+        is_unused: Callable[[Mapping[str, bytes]], bool] = lambda _: False,
     ) -> Storage:
         """Open a state file, creating it if necessary.
 
@@ -135,6 +136,7 @@ class Storage:
             previous_spec: The start of the hash of the spec text that wrote the file, if the file does not record it.
             validate: A function that raises if the fields are unusable. The file is then left as it was.
             measure_age: A function whose result is greater for the fields of a later state.
+            is_unused: A function that tests whether nothing would be lost with a file that has these fields.
 
         Raises:
             ForeignStateError: The file is damaged or belongs to another process.
@@ -170,7 +172,9 @@ class Storage:
             on_failure.callback(connection.close)
             lock_file(path, connection)
             stored_identity, fields = read_state(path, connection)
-            identity, fields = adopt_state(path, stored_identity, fields, identity, inherited, previous_spec)
+            identity, fields = adopt_state(
+                path, stored_identity, fields, identity, inherited, previous_spec, is_unused=is_unused(fields)
+            )
             validate(fields)
             storage = cls(HeldState(path, directory, identity, fields, measure_age), connection, file_lock)
             with storage._record_failure():

@@ -138,13 +138,21 @@ class Query(msgspec.Struct, frozen=True, array_like=True, tag="bootstrap query")
 
 
 class Report(msgspec.Struct, frozen=True, array_like=True, tag="bootstrap report"):
-    """The reply to a `Query`. A state is empty until its node founds the cluster or stores a promise."""
+    """The reply to a `Query`, which a node also sends unasked once it takes part.
+
+    A state is empty until its node founds the cluster or stores a promise.
+    """
 
     echo: int
     birth: int
     is_empty: bool
     founding: Founding | None = None
     needs_command: bool = False
+    time: int | None = None
+    """The sender's time of day, in microseconds since the Unix epoch. 0.10.0 sends none of the fields from here on."""
+    floor: int | None = 0
+    """The term to which the running cluster has raised its members, or None if the sender does not know it."""
+    grants_locks: bool = False
 
 
 class Question(msgspec.Struct, frozen=True, array_like=True, tag="rejoin question"):

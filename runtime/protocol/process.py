@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -106,6 +106,8 @@ class Rejoining:
     """The variables that must stay equal to the term."""
     optional: tuple[str, ...] = ()
     """The `restored` variables that only properties read, so that a confirmation may omit them."""
+    supplied: Mapping[str, tuple[range | None, Sequence[str]]] = field(default_factory=dict)
+    """The variables that only inputs assign, if none is `restored`, each with its range and those inputs."""
 
     def list_requested(self) -> tuple[str, ...]:
         """Return the variables to ask for. If all are optional, those are named, because none would mean no wait."""
@@ -239,6 +241,8 @@ class Process[StateT, MessageT]:
     """The variables that the application reads."""
     shifts_terms: bool = False
     """Whether the election is the same from any first term, if only the term and its copies are raised."""
+    orders_terms: bool = False
+    """Whether other variables hold terms too, but the spec only compares terms and adds constants to them."""
     may_overlap: bool = False
     """Whether the spec accepts two leaders at once."""
     checked_timers: tuple[str, ...] = ()

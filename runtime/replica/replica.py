@@ -69,6 +69,8 @@ class Replica:
         )
         self.requested: set[str] = set(world.actions)
         """The inputs and actions that something has asked for since the process started, or that it runs by itself."""
+        self.on_request: Callable[[str, tuple[Any, ...], bool], None] = lambda *_: None
+        """Called with the name and the arguments of a request, and whether its step was enabled."""
         self._mailbox = Mailbox(process, me, world, self.counts)
         self._token: int | None = None
         self.turned: tuple[str, str, Name | None] = ("start", "", None)
@@ -249,10 +251,13 @@ class Replica:
             self.stop(problem)
             return False
         if step is None or not self._may_change_members(step.state):
+            self.on_request(name, arguments, False)
             return False
         if takes_any_number(self.process, name):
             self._check_encodable(name, step)
         self._take_step(name, "", self._expiry.read_clock(), lambda: step, arguments=arguments)
+        if self.failure is None:
+            self.on_request(name, arguments, True)
         return self.failure is None
 
     def _check_encodable(self, name: str, step: Step[Any, Any]) -> None:

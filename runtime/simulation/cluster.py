@@ -87,6 +87,12 @@ class Member:
     lost_fields: dict[str, bytes] = field(default_factory=dict)
     """The spec's stored variables at the last loss of its disk."""
     inputs: SimulatedInputs | None = None
+    clock_error: int = 0
+    """By how many nanoseconds its time of day is ahead."""
+    unmounted_fields: dict[str, bytes] | None = None
+    """The contents of its disk, while it runs without that."""
+    image: dict[str, bytes] | None = None
+    """The state file that it created at its first start, before it had met any peer."""
 
     @property
     def elected(self) -> int:
@@ -117,6 +123,8 @@ class Cluster:
     bootstrap: Literal["all"] | None = None
     """The nodes' setting `bootstrap`. With None, they make no handshakes, and do not notice the loss of a disk."""
 
+    tokens_above: int | Literal["clock"] = 0
+
     @cached_property
     def block_log(self) -> BlockLog:
         """When each leadership block started and ended."""
@@ -141,6 +149,8 @@ class Cluster:
 
         everyone = self._list_members(member)
         guard = member.guard = None if self.bootstrap is None else Guard(self, member, len(everyone[name.kind]))
+
+        member.image = member.image or dict(member.disk.fields)
 
         def send(to: Name, payload: bytes) -> None:
             if guard is None:
@@ -229,6 +239,20 @@ class Cluster:
         """Delete the state file of a running process. If it dies before it writes the file back, that is a `wipe`."""
         member = self.members[name]
         member.disk.is_deleted = member.replica is not None
+
+    def swap_disks(self) -> None:
+        """Kill all processes. Put their disks aside, or bring those back in place of the present ones."""
+        self.close()
+        for member in self.members.values():
+            returning = member.unmounted_fields
+            member.unmounted_fields = member.disk.fields if returning is None else None
+            member.disk.fields = member.disk.before = returning or {}
+
+    def restore_images(self) -> None:
+        """Kill all processes, and give each the unused state file of its first start."""
+        self.close()
+        for member in self.members.values():
+            member.disk.fields = member.disk.before = dict(member.image or {})
 
     def change_list(self, name: Name) -> None:
         """Kill a process, and give it an empty disk and another member list, unless a process has one already."""
@@ -390,6 +414,7 @@ def cluster_of(
     given: GivenValues | None = None,
     actions: tuple[str, ...] = (),
     bootstrap: Literal["all"] | None = None,
+    tokens_above: int | Literal["clock"] = 0,
 ) -> Cluster:
     """Build a simulated cluster.
 
@@ -410,6 +435,7 @@ def cluster_of(
         given: The values of the spec's `given` constants, and those of the other spec.
         actions: The actions that the processes run whenever their guards are true.
         bootstrap: The nodes' setting `bootstrap`. With it, they compare member lists and rejoin as real nodes do.
+        tokens_above: The nodes' setting `tokens-above`, which needs `bootstrap`.
 
     Raises:
         ValueError: `bootstrap` is not "all", or is given for a spec with several process types.
@@ -442,9 +468,7 @@ def cluster_of(
             disk = Disk(loop.time, lambda own=own: latency(own), lies=lies)  # type: ignore[misc]
             other = None if others is None else configure(others[kind], name)
             members[name] = Member(name, configure(process, name), disk, ProcessLoop(loop, rates(own)), other=other)
-    cluster = Cluster(
-        seed, loop, network, members, everyone, seen=seen, lease=lease, actions=actions, bootstrap=bootstrap
-    )
+    cluster = Cluster(seed, loop, network, members, everyone, {}, seen, lease, actions, bootstrap, tokens_above)
     if started:
         cluster.start_all()
     return cluster

@@ -11,7 +11,7 @@ import struct
 from collections.abc import Mapping
 from contextlib import suppress
 from random import Random
-from typing import Any, Protocol
+from typing import Any, Literal, Protocol
 
 import msgspec
 
@@ -38,6 +38,8 @@ HEADER = struct.Struct("!III?")
 """The runs of the sender and the receiver, the packet's number, and whether it is a note of the guard."""
 DIAL_INTERVAL_SECONDS = 0.05
 FIRST_DIAL_SECONDS = 0.001
+START_TIME = 1_800_000_000 * 10**9
+"""The time of day at which a run starts, in nanoseconds since the Unix epoch."""
 RESTORE_PROBABILITY = 0.2
 """The chance, in each dial interval, that the application of a waiting node has restored its data."""
 
@@ -54,6 +56,7 @@ class GuardedMember(Protocol):
     peer_addresses: dict[Name, int]
     has_returned: bool
     lost_fields: dict[str, bytes]
+    clock_error: int
     guard: Guard | None
 
 
@@ -64,6 +67,7 @@ class GuardedCluster(Protocol):
     loop: VirtualLoop
     network: Network
     everyone: Everyone
+    tokens_above: int | Literal["clock"]
 
     @property
     def members(self) -> Mapping[Name, GuardedMember]: ...
@@ -80,7 +84,7 @@ class Guard:
     def __init__(self, cluster: GuardedCluster, member: GuardedMember, size: int) -> None:
         self._cluster, self._member, self._run = cluster, member, member.starts
         me, nowhere = member.name, Address("simulated", 0)
-        config = Config("simulated", str(me), "its simulated disk", bootstrap="all", tokens_above=0)
+        config = Config("simulated", str(me), "its simulated disk", bootstrap="all", tokens_above=cluster.tokens_above)
         addresses = {Name(me.kind, number): nowhere for number in range(size)}
         founders = cluster.everyone.get(FOUNDERS, frozenset())
         self._settings = Settings(config, me, addresses, nowhere, {me.kind: size}, {}, (), founders=founders)
@@ -103,8 +107,12 @@ class Guard:
         self._random = random = Random(f"guard {self._cluster.seed} {self._member.name} {self._run}")
         surroundings = Surroundings(self, self._member.loop, random, self._read_time)
         self.parts.attach(replica)
-        self.parts.meet_peers(settings, surroundings, lambda _: None, lambda: None)
+        self.parts.meet_peers(settings, surroundings, lambda _: None, self._withdraw)
         return self._receive
+
+    def _withdraw(self) -> None:
+        assert self.parts.admission is not None
+        self._replica.withdrawn = self.parts.admission.explain_missing_values() is not None
 
     def start(self) -> None:
         """Start the process, in the order of `open_node`."""
@@ -122,7 +130,7 @@ class Guard:
 
     def _read_time(self) -> int:
         """Return a time of day that differs between two runs, even if they start at the same instant."""
-        return round(self._cluster.loop.time() * 1e9) + self._run
+        return START_TIME + round(self._cluster.loop.time() * 1e9) + self._member.clock_error + self._run
 
     # The transport
 

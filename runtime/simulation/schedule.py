@@ -36,6 +36,10 @@ class Fault(Enum):
     FORGET = "cut the power and forget the last store of"
     """The same as `KILL`, unless disks lie about their writes."""
     WIPE = "kill and wipe the disk of"
+    UNMOUNT = "kill all processes, and swap their disks for empty ones or back"
+    RESTORE_IMAGES = "kill all processes, and restore their unused state files"
+    SET_CLOCK = "set the time of day of"
+    """The argument is the clock's error in seconds."""
     DELETE = "delete the state file of"
     TEST_DISK = "run the periodic disk test of"
     START_LATE = "delay the first start of"
@@ -262,6 +266,13 @@ def inject_fault(cluster: Cluster, one: FaultEvent) -> None:
             cluster.members[name].disk.forget()
         case Fault.WIPE, (name,):
             cluster.wipe(name)
+        case Fault.UNMOUNT, _:
+            cluster.swap_disks()
+        case Fault.RESTORE_IMAGES, _:
+            cluster.restore_images()
+        case Fault.SET_CLOCK, names:
+            for name in names:
+                cluster.members[name].clock_error = one.arguments[0] * 10**9
         case Fault.DELETE, names:
             for name in names:
                 cluster.delete_state(name)

@@ -33,6 +33,7 @@ from tests.chaos.judgement import Figures, judge_run
 from tests.chaos.leftovers import remove_leftovers, run_name
 from tests.chaos.losing import Losing
 from tests.chaos.member_lists import MisconfiguredCluster
+from tests.chaos.mishaps import Mishaps
 from tests.chaos.namespaces import NamespaceError, Namespaces
 from tests.chaos.proxy import Proxies
 from tests.chaos.world import APPLICATION, World
@@ -57,6 +58,8 @@ class Request:
     loses_disks: bool = False
     """Whether nodes lose their disks, and are started with other member lists."""
     has_inputs: bool = False
+    has_mishaps: bool = False
+    """Whether the whole cluster starts without its disks, from unused state files, and with wrong clocks."""
 
     @property
     def hosts(self) -> int:
@@ -123,11 +126,12 @@ async def suffer(request: Request) -> World:
         async with network_of(request, random) as network:
             print(f"network: {'; '.join(network.told)}\ndisks: {'; '.join(disks.told)}", flush=True)
             kind = Changing if request.members else MisconfiguredCluster if request.loses_disks else World
+            kind = Mishaps if request.has_mishaps else kind
             world = kind(request.folder, request.nodes, random, network, disks, request.application, request.has_inputs)
             try:
                 await world.open()
                 await world.suffer(request.seconds, stop)
-                if not (request.members or request.loses_disks or stop.is_set() or world.problems):
+                if not (kind is not World or stop.is_set() or world.problems):
                     await fail_a_vote(world)
             finally:
                 await world.close()
@@ -171,6 +175,9 @@ def main() -> int:
     parser.add_argument(
         "--lose-disks", action="store_true", help="lose disks, restore backups, and start nodes with other member lists"
     )
+    parser.add_argument(
+        "--mishaps", action="store_true", help="start all nodes without disks, from images, and with wrong clocks"
+    )
     parser.add_argument("--inputs", action="store_true", help="keep every node busy with durable inputs")
     parser.add_argument("--seed", type=int, default=int(time.time()))
     parser.add_argument("--network", choices=NETWORKS, default="auto")
@@ -183,10 +190,12 @@ def main() -> int:
         parser.error("--members: there are three at first")
     if given.members and given.lose_disks:
         parser.error("--lose-disks: nodes whose members change cannot rejoin")
+    if given.mishaps and (given.members or given.lose_disks or given.inputs):
+        parser.error("--mishaps: only `production` itself starts again without `init`")
     folder = (given.folder or Path(tempfile.mkdtemp(prefix="chaos-"))).resolve()
     folder.mkdir(parents=True, exist_ok=True)
     request = Request(folder, given.seconds, given.seed, given.nodes, given.network, given.disks, members=given.members)
-    request = replace(request, loses_disks=given.lose_disks, has_inputs=given.inputs)
+    request = replace(request, loses_disks=given.lose_disks, has_inputs=given.inputs, has_mishaps=given.mishaps)
     if removed := remove_leftovers():
         print(f"removed what was left of {len(removed)} run(s) that had been killed", flush=True)
     print(f"seed {given.seed}, in {folder}", flush=True)

@@ -209,6 +209,23 @@ async def main(
     return 0
 
 
+def locate_clock(config: Path) -> Path:
+    """Return the file that has the error of a node's time of day, in seconds, while there is one."""
+    return config.with_suffix(".clock")
+
+
+def follow_clock(path: Path) -> None:
+    read_time = time.time_ns
+
+    def read_wrong_time() -> int:
+        try:
+            return read_time() + int(path.read_text(encoding="utf-8")) * 10**9
+        except FileNotFoundError:
+            return read_time()
+
+    time.time_ns = read_wrong_time
+
+
 def end_with_parent() -> None:
     """Where the system can do that: nothing is left of a run that was killed, not even what it had stopped."""
     if sys.platform == "linux":
@@ -218,5 +235,6 @@ def end_with_parent() -> None:
 
 if __name__ == "__main__":
     end_with_parent()
+    follow_clock(locate_clock(Path(sys.argv[1])))
     with contextlib.suppress(KeyboardInterrupt):
         sys.exit(asyncio.run(main(Path(sys.argv[1]), Path(sys.argv[2]))))

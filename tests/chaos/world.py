@@ -69,6 +69,7 @@ class World:
     """The time from each complete repair until a leader wrote and all nodes were ready, including their start."""
     syncs: Syncs = field(init=False)
     settles_often = True
+    first_start = 'bootstrap = "disposable"\ntokens-above = 0\n'
 
     def __post_init__(self) -> None:
         self.syncs = Syncs(self.folder, self.count, self.random)
@@ -166,8 +167,8 @@ class World:
         draft = path.with_suffix(".draft")
         draft.write_text(
             f'cluster = "chaos"\nnode = "{self.name(node)}"\nstate = "{self.state(node)}"\ninsecure = true\n'
-            'bootstrap = "all"\ntokens-above = 0\n'
-            f'{trace}{founded}[members]\n{listed}[timers]\nelection = "{election}"\nheartbeat = "{heartbeat}"\n',
+            f"{self.first_start}{trace}{founded}[members]\n{listed}"
+            f'[timers]\nelection = "{election}"\nheartbeat = "{heartbeat}"\n',
             encoding="utf-8",
         )
         return draft.replace(path)  # The node may be reading the file.

@@ -57,7 +57,7 @@ _OTHERS = {
     "--grace",
     "--interval",
     "--prefer-binary",
-    "--strict",
+    "--tokens-above",
     "--node",
     "--listen-client-http-urls",
 }

@@ -158,7 +158,7 @@ def test_upgrade_the_runtime(cluster):
     (released := cluster.shared / "released").mkdir(exist_ok=True)
     shutil.copy(locate_wheel("production"), released)
     cluster.copy_environment("released")
-    cluster.config["bootstrap"] = "all"
+    cluster.config["bootstrap"] = "disposable"
     cluster.bootstrap()
     cluster.restart_in_turn("production")
     assert {host.read_status()["runtime_version"] for host in cluster.names} == {RUNTIME_VERSION}

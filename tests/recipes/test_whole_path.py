@@ -37,7 +37,7 @@ def build(directory, recipe, spec, *options):
 
 def configure(cluster, number, template, recipes):
     settings = read_settings(*recipes)
-    lines = [f"actions = {json.dumps(settings['actions'])}", 'bootstrap = "all"']
+    lines = [f"actions = {json.dumps(settings['actions'])}", 'bootstrap = "disposable"']
     for constant, values in settings["given"].items():
         lines += [f"given.{constant}.{member} = {json.dumps(value)}" for member, value in values.items()]
     cluster.file(number).write_text("\n".join([*lines, template]))

@@ -176,6 +176,32 @@ def test_cluster_continues_from_released_state(release, protocol, current_packag
     assert status == 0, output
 
 
+@pytest.mark.parametrize("protocol", ["production", "production_register"])
+def test_new_cluster_of_the_previous_release_keeps_its_tokens_and_its_value(protocol, current_package, tmp_path):
+    """The first has tokens from the clock, and the second small ones. Neither jumps while it is rolled."""
+    members = "".join(f'node{number} = "127.0.0.1:710{number}"\n' for number in (1, 2, 3))
+    config = tmp_path / "cluster.toml"
+    config.write_text(f'cluster = "c"\nstate = "{{node}}.state"\nbootstrap = "all"\n[members]\n{members}')
+    old, new, has_value = previous_package(protocol), current_package(protocol), protocol == "production_register"
+
+    def write_value():
+        leader = nodes.leader()
+        command = [sys.executable, "-m", old[0], "write", f"{leader}.toml", "--node", leader, "42", "--token"]
+        command.append(str(nodes.status(leader)["token"]))
+        return subprocess.run(command, cwd=tmp_path, env=make_environment(old[1]), check=False).returncode == 0
+
+    with cluster(tmp_path, [old] * 3, config) as nodes:
+        if has_value:
+            eventually(write_value)
+        first = token = eventually(lambda: nodes.status(nodes.leader()).get("token"))
+        for package, name in itertools.product((new, old), nodes.packages):
+            nodes.restart(name, package)
+            state = nodes.status(nodes.leader(above=token - 1))["state"]
+            token = state["term"]
+            assert token < first + 1000
+            assert not has_value or state["stored_value"] == 42
+
+
 @pytest.mark.parametrize("protocol", ["production", "production_members"])
 def test_previous_release_upgrades_node_by_node_and_rolls_back(protocol, current_package, tmp_path):
     traces, token = copy_cluster(PREVIOUS, protocol, tmp_path)

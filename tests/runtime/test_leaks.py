@@ -44,7 +44,7 @@ async def open_elections(directory):
 @repeat(200, 20_000)
 @run_in_loop
 async def test_inputs(package, tmp_path, times):
-    async with package.AsyncElection(make_config(tmp_path, 1, bootstrap="all")) as election:
+    async with package.AsyncElection(make_config(tmp_path, 1, bootstrap="disposable")) as election:
         await election.wait_for(lambda now: now.token)
 
         async def advance():

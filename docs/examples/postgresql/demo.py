@@ -61,7 +61,9 @@ class Cluster:
         self.ports = {name: ports.pop() for name in NAMES}
         members = json.dumps([f"{name}=127.0.0.1:{ports.pop()}" for name in NAMES])
         state = json.dumps(f"{directory}/{{node}}.state")
-        first_start = 'bootstrap = "all"\ntokens-above = 0'  # A real cluster omits these keys, and waits for `init`.
+        first_start = (
+            'bootstrap = "disposable"\ntokens-above = 0'  # A real cluster omits these keys, and waits for `init`.
+        )
         (directory / "node.toml").write_text(f'cluster = "demo"\nstate = {state}\nmembers = {members}\n{first_start}\n')
         (directory / "ports.json").write_text(json.dumps(self.ports))
         os.environ["PGPASSWORD"] = secrets.token_hex()

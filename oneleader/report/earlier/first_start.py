@@ -1,6 +1,8 @@
-"""Restore what reports said about the start of a cluster before 0.10.0, when a quorum could found it by default."""
+"""Restore what earlier reports said about the start of a cluster. Before 0.10.0, a quorum could found it."""
 
 from __future__ import annotations
+
+import dataclasses
 
 from msgspec.structs import replace
 
@@ -15,9 +17,21 @@ from oneleader.report.model import (
     get_kind,
     state,
 )
+from oneleader.report.node_settings import Deployment
 
 SOME_STATE = "assumption.some_state"
 ASSUMPTIONS = {"quorum": "first_start", "all": "founding", "command": "founding_by_command"}
+
+
+def restore_defaults(deployment: Deployment) -> Deployment:
+    """Return the deployment as 0.10.0 started it, when fewer specs used the clock and any could do without `init`."""
+    settings, floor = deployment.settings, deployment.tokens_above
+    if settings.tokens_above is None and (settings.grants_locks or not deployment.shifts_terms):
+        floor = 0
+    bootstrap = "all" if settings.bootstrap == "all" else deployment.bootstrap
+    if bootstrap == "all" and settings.bootstrap != "all" and floor != "clock":
+        bootstrap = "command"
+    return dataclasses.replace(deployment, bootstrap=bootstrap, tokens_above=floor)
 
 
 def restore_first_start(

@@ -53,6 +53,9 @@ class StatedScope(Scope):
     def follows_deployment(self) -> bool:
         return self.stored.format >= FIRST_FORMAT_WITH_ENVIRONMENT
 
+    def has_earlier_first_start(self) -> bool:
+        return "covered.bootstrap_disposable" not in self.wording.phrases
+
     def is_strict(self) -> bool:
         return self.stored.format >= FIRST_FORMAT_WITH_TABLE
 

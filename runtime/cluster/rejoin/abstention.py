@@ -35,7 +35,18 @@ class Abstainer:
     def shift(self, floor: int) -> None:
         """Move a founder's initial state to a term above `floor` and `lowest_term`, and change nothing else."""
         if term := max(floor, self.lowest_term):
-            self._resume(dict.fromkeys((self._variables.term, *self._variables.copies), self.get_term() + term + 1))
+            self.resume(dict.fromkeys((self._variables.term, *self._variables.copies), self.get_term() + term + 1))
+
+    def advance(self, term: int) -> None:
+        """Move to `term` if that is higher. The node has not voted there, so most specs can leave its vote open."""
+        variables, process = self._variables, self._replica.process
+        if self.get_term() >= term:
+            return
+        if variables.vote is None or not process.shifts_terms:
+            self.abstain(term)
+        else:
+            no_vote = getattr(process.initial(self._replica.everyone), variables.vote)
+            self.resume({variables.vote: no_vote} | dict.fromkeys((variables.term, *variables.copies), term))
 
     def abstain(self, term: int, restored: Mapping[str, Any] | None = None) -> None:
         """Restart the replica in `term`, with a vote for itself and the `restored` values, all in one write."""
@@ -45,9 +56,10 @@ class Abstainer:
             term += 1  # Nothing keeps a node from leading in the term in which it starts.
         else:
             durable[variables.vote] = self._replica.me
-        self._resume(durable | dict.fromkeys((variables.term, *variables.copies), term))
+        self.resume(durable | dict.fromkeys((variables.term, *variables.copies), term))
 
-    def _resume(self, durable: Mapping[str, Any]) -> None:
+    def resume(self, durable: Mapping[str, Any]) -> None:
+        """Restart the replica with these values of durable variables."""
         if self._replica.failure is None:
             self._unrecorded.append((self._replica.state, msgspec.structs.replace(self._replica.state, **durable)))
         self._replica.resume(durable)

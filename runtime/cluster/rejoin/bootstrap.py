@@ -9,6 +9,9 @@ again, so all of them were empty when the nonce was drawn.
 
 The first founder's state is no longer empty, so it passes on the births that it has collected. A node that finds its
 own birth among them is a founder too. Any other node has lost its state since, and must rejoin.
+
+The echoes also carry the peers' times of day, which are therefore later than that instant. A cluster whose tokens come
+from the clock is founded only if all clocks agree, and its first term is the latest time that two of them have reached.
 """
 
 from __future__ import annotations
@@ -18,6 +21,7 @@ from collections.abc import Collection, Mapping
 import msgspec
 from msgspec.structs import replace
 
+from oneleader.runtime.cluster.token_clock import TermScale, choose_time, explain_wrong_clocks
 from oneleader.runtime.protocol.notes import Founding, Report
 from oneleader.runtime.protocol.process import Name
 
@@ -30,6 +34,8 @@ class Census(msgspec.Struct, frozen=True):
     """The birth that each peer last reported. All of them were reported before `nonce` was drawn."""
     empty: frozenset[Name] = frozenset()
     """The peers that have echoed `nonce` with an empty state."""
+    times: Mapping[Name, int] = {}
+    """The time of day in the latest of those echoes."""
 
 
 def receive(census: Census, peer: Name, report: Report, fresh_nonce: int) -> Census:
@@ -37,22 +43,25 @@ def receive(census: Census, peer: Name, report: Report, fresh_nonce: int) -> Cen
     if census.births.get(peer) != report.birth:
         return Census(fresh_nonce, {**census.births, peer: report.birth})
     if report.is_empty and report.echo == census.nonce:
-        return replace(census, empty=census.empty | {peer})
+        times = census.times if report.time is None else {**census.times, peer: report.time}
+        return replace(census, empty=census.empty | {peer}, times=times)
     return census
 
 
 def conclude(
-    census: Census, peers: Collection[Name], me: Name, birth: int, *, follows_clock: bool = False
+    census: Census, peers: Collection[Name], me: Name, birth: int, time: int = 0, scale: TermScale | None = None
 ) -> Founding | None:
     """Return the founding if all `peers` were empty at one instant, otherwise None.
 
-    With `follows_clock`, its floor is the latest birth in microseconds. Several nodes can conclude at once, and they
-    must start in the same term: a candidate might never catch up with a term that is thousands ahead of its own.
+    With a `scale`, the floor comes from the clocks, which must agree. `time` is the node's own time of day.
     """
     if not census.empty.issuperset(peers):
         return None
-    births = {me: birth} | {peer: census.births[peer] for peer in peers}
-    return Founding(tuple(births.items()), max(births.values()) // 1000 if follows_clock else 0)
+    births = tuple(({me: birth} | {peer: census.births[peer] for peer in peers}).items())
+    if scale is None:
+        return Founding(births)
+    times = {**census.times, me: time}
+    return None if explain_wrong_clocks(times) else Founding(births, scale.convert(choose_time(times.values())))
 
 
 def find_own_founding(report: Report, me: Name, birth: int) -> Founding | None:

@@ -19,6 +19,8 @@ from oneleader.runtime.cluster.rejoin.machine import Peer, Progress
 from oneleader.runtime.cluster.rejoin.peer_registry import PEER_WAIT_SECONDS, PeerRegistry
 from oneleader.runtime.cluster.rejoin.restoration import Restoration
 from oneleader.runtime.cluster.rejoin.rollback_detection import Ages
+from oneleader.runtime.cluster.rejoin.supplied_values import SuppliedValues
+from oneleader.runtime.cluster.token_clock import choose_scale
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.persistence.storage import StorageError
 from oneleader.runtime.protocol.notes import Answer, Question
@@ -33,6 +35,8 @@ RETRY_SECONDS = 0.1
 """Seconds between two questions to a peer that has not answered."""
 FIRST_WARNING_SECONDS = 2.0
 WARNING_INTERVAL_SECONDS = 60.0
+TERM_MARGIN = 1_000_000
+"""More than the elections that the lost states may have seen after the last term that is still known."""
 NOTICE_SECONDS = 2.0
 """How long a register waits before it restores itself, so that a script which polls every second sees `unrestored`."""
 
@@ -84,8 +88,9 @@ class Rejoiner:
         ages: Ages,
         surroundings: Surroundings,
         describe_wait: Callable[[], RejoinStatus | None],
+        supplied: SuppliedValues,
     ) -> None:
-        self._describe_wait = describe_wait
+        self._describe_wait, self._supplied = describe_wait, supplied
         self.completed = 0
         """How many times the node has rejoined since it started."""
         self._settings, self._abstainer, self._replica = settings, abstainer, replica
@@ -248,6 +253,7 @@ class Rejoiner:
         if self._replica.lease is not None:
             self._replica.lease.forget_promise(result.promise, self._began_at)
         self._registry.confirm_birth(self._settings.me, self._state.birth)
+        self._supplied.forget()
         self._abstainer.abstain(result.term, restored)
         if self._replica.failure is None:
             self._ages.set_outdated(None)
@@ -308,7 +314,14 @@ class Rejoiner:
         return RejoinStatus(progress.round, tuple(map(str, missing)), reason)
 
     def _advise_start_over(self, progress: Progress) -> str:
-        raising = "" if self._settings.config.tokens_above == "clock" else " raise the setting `tokens-above`,"
+        config, term = self._settings.config, max(progress.term, self._abstainer.get_term())
+        is_ahead = choose_scale(grants_locks=config.locks is not None).is_ahead(term, self._read_time() // 1000)
+        if config.tokens_above != "clock":
+            raising = " raise the setting `tokens-above`,"
+        elif is_ahead:
+            raising = f" set `tokens-above` to {term + TERM_MARGIN}, because the term is ahead of the clock,"
+        else:
+            raising = ""
         steps = f"stop all nodes,{raising} and move every state file and its `-journal` file away"
         if (codec := self.restoration.codec) is None:
             return f"start over: {steps}"

@@ -27,12 +27,21 @@ def parse_values(
         for name, allowed in rejoining.restored.items()
         if name in values or name not in (*rejoining.optional, *supplied)
     }
+    return convert_values(process, members, values, ranges, rejoining.list_requested())
+
+
+def convert_values(
+    process: Process[Any, Any],
+    members: Iterable[Name],
+    values: Mapping[str, object],
+    ranges: Mapping[str, range | None],
+    requested: Iterable[str],
+) -> dict[str, Any]:
+    """Convert a value for exactly the variables in `ranges`, as `parse_values` does. An error names the `requested`."""
     problems = [f"`{name}` is missing" for name in ranges if name not in values]
     problems += [f"`{name}` is not one of them" for name in values if name not in ranges]
     if problems:
-        raise ValueError(
-            f"expected a value for each of these variables: {', '.join(rejoining.list_requested())}; {problems[0]}"
-        )
+        raise ValueError(f"expected a value for each of these variables: {', '.join(requested)}; {problems[0]}")
     numbers = {str(member): member.number for member in sorted(members)}
     types = {field.name: field.type for field in msgspec.structs.fields(process.state_type)}
     parsed = {}

@@ -180,6 +180,11 @@ def measure_age(fields: Mapping[str, bytes]) -> int:
     return KEPT.decode(fields[ROW]).age if ROW in fields else 0
 
 
+def is_outdated(fields: Mapping[str, bytes]) -> bool:
+    """Return whether these stored fields are known to have replaced a later state."""
+    return ROW in fields and KEPT.decode(fields[ROW]).found_by is not None
+
+
 def mark_outdated(me: Name) -> dict[str, bytes]:
     """Return the fields that make a new state file rejoin, even if no peer remembers the node."""
     return {ROW: msgspec.msgpack.encode(StoredAges(found_by=me))}

@@ -16,6 +16,7 @@ import msgspec
 from oneleader.runtime.base.terminal import print_fitted
 from oneleader.runtime.cluster.membership import MembershipChangeError, MembershipManager
 from oneleader.runtime.cluster.removals import RemovedError
+from oneleader.runtime.configuration.schema import MAX_FLOOR
 from oneleader.runtime.hosting.services.control_socket import connect_to_node
 from oneleader.runtime.hosting.services.founding import InitFailedError, InitRefusedError, found_cluster
 from oneleader.runtime.hosting.services.reloading import reload_and_wait
@@ -42,6 +43,7 @@ class MembersRequest(msgspec.Struct, frozen=True, forbid_unknown_fields=True, om
     from_peers: bool = False
     """Whether the peers supply the register's entry, which `restored` then omits."""
     init: bool = False
+    tokens_above: int | None = None
     reload: bool = False
 
     @property
@@ -73,7 +75,7 @@ async def handle_request(node: Node, line: bytes, reply: Callable[[str, int | No
             reply("\n".join(done + problems) or "the node has no files to reload", FAILED if problems else DONE)
             return
         if request.init:
-            reply(await found_cluster(node, report), DONE)
+            reply(await found_cluster(node, report, request.tokens_above), DONE)
             return
         if request.restored is not None:
             reply(await confirm_and_wait(node, request.restored, report, from_peers=request.from_peers), DONE)
@@ -90,10 +92,12 @@ async def handle_request(node: Node, line: bytes, reply: Callable[[str, int | No
             await electorate.add(request.add, request.address, report, instead_of=request.remove)
             report(f"{request.add} is now a member")
         if request.remove is not None:
-            if await electorate.remove(request.remove, report):
-                report(f"{request.remove} was removed: stop it if it is still running")
-            else:
-                report(f"{WARNING_PREFIX}nothing was removed, because this cluster has never had a {request.remove}")
+            if not await electorate.remove(request.remove, report):
+                raise MembershipChangeError(
+                    f"nothing was removed, because this cluster has never had a {request.remove}. Its members are "
+                    f"{', '.join(map(str, electorate.members()))}"
+                )
+            report(f"{request.remove} was removed: stop it if it is still running")
         is_query = request.add is None and request.remove is None
         reply(_format_members(node, electorate, await electorate.find_unreachable() if is_query else set()), DONE)
     except (
@@ -135,11 +139,9 @@ def parse_members(name: str, line: list[str]) -> tuple[argparse.Namespace, Membe
         prog=f"{name} members",
         description="List or change the members through the node that runs on this host. It is safe to interrupt the "
         "command.",
-        usage=f"{name} members [--node NAME] [--strict] [CONFIG] "
-        "[add NODE HOST:PORT | remove NODE | replace OLD NEW HOST:PORT]",
+        usage=f"{name} members [--node NAME] [CONFIG] [add NODE HOST:PORT | remove NODE | replace OLD NEW HOST:PORT]",
     )
     add_node_arguments(parser)
-    parser.add_argument("--strict", action="store_true", help="exit with status 2 if the node to remove is unknown")
     parser.add_argument("change", nargs="*", help=argparse.SUPPRESS)
     options = parser.parse_intermixed_args(line)
     if str(options.config) in ("add", "remove", "replace") and not options.config.is_file():
@@ -213,7 +215,16 @@ def parse_init(name: str, line: list[str]) -> tuple[argparse.Namespace, MembersR
         "one host, and never from a unit or a manifest.",
     )
     add_node_arguments(parser)
-    return parser.parse_args(line), MembersRequest(init=True)
+    parser.add_argument(
+        "--tokens-above",
+        type=int,
+        metavar="NUMBER",
+        help="a number that all tokens must exceed, which a spec that cannot take them from the clock needs",
+    )
+    options = parser.parse_args(line)
+    if not 0 <= (options.tokens_above or 0) <= MAX_FLOOR:
+        parser.error("--tokens-above: expected a number from 0 to 2^62")
+    return options, MembersRequest(init=True, tokens_above=options.tokens_above)
 
 
 def parse_reload(name: str, line: list[str]) -> tuple[argparse.Namespace, MembersRequest]:
@@ -239,11 +250,8 @@ def add_node_arguments(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def ask(state: Path, request: MembersRequest, *, is_strict: bool = False) -> int:
-    """Send a request to the node that owns `state`, print its reply, and return the exit status.
-
-    If `is_strict`, a warning counts as a refusal.
-    """
+def ask(state: Path, request: MembersRequest) -> int:
+    """Send a request to the node that owns `state`, print its reply, and return the exit status."""
     try:
         connection = connect_to_node(state)
     except OSError as problem:
@@ -256,10 +264,9 @@ def ask(state: Path, request: MembersRequest, *, is_strict: bool = False) -> int
                 reply = msgspec.json.decode(line, type=MembersReply)
                 if reply.status == REFUSED and "unknown field `" in reply.text:
                     command = "--from-peers" if request.from_peers else request.subcommand
+                    command = command if request.tokens_above is None else "--tokens-above"
                     reply = MembersReply(f"the running node is older than `{command}`: restart it first", REFUSED)
                 is_warning = reply.text.startswith(WARNING_PREFIX)
-                if is_warning and is_strict:
-                    reply = MembersReply(reply.text.removeprefix(WARNING_PREFIX), REFUSED)
                 print_fitted(reply.text, sys.stderr if reply.status or is_warning else sys.stdout)
                 if reply.status is not None:
                     return reply.status

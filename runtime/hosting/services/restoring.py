@@ -32,10 +32,10 @@ async def confirm_and_wait(
         if admission is None or rejoiner is None or not admission.confirm_restored(values, from_peers=from_peers):
             raise ValueError(node.explain_failure() or f"{me} is not waiting for restored data, so nothing was changed")
         node.exchange.publish()
-        parsed = rejoiner.restoration.parse(node.settings.addresses, values, from_peers=from_peers)
         if rejoiner.is_rejoining:
             await _wait_for_answers(node, rejoiner, report)
-        else:
+        elif rejoiner.restoration.codec is not None:
+            parsed = rejoiner.restoration.parse(node.settings.addresses, values, from_peers=from_peers)
             await _wait_for_entry(node, rejoiner, parsed)
     except ValueError as problem:
         raise ConfirmationRefusedError(problem) from None

@@ -31,6 +31,8 @@ class Cause(Enum):
     """The work keeps failing, and another node leads (see `rest`)."""
     DISPUTE = auto()
     """A member refuses the node (see `cluster.disputes`)."""
+    LOST_VALUES = auto()
+    """The node has lost values that only its application knows (see `cluster.rejoin.supplied_values`)."""
     OVERDUE = auto()
     """A block of an earlier term has not ended or the work has stalled, so it may never go on."""
     NO_CONTROL_FILE = auto()
@@ -62,7 +64,8 @@ class Withdrawal:
     @property
     def needs_restart(self) -> bool:
         """Whether any cause should fail a liveness probe. An overdue block may still be finishing its work."""
-        return bool(self._reasons.keys() - {Cause.RETURN, Cause.REST, Cause.OVERDUE, Cause.NO_CONTROL_FILE})
+        benign = {Cause.RETURN, Cause.REST, Cause.LOST_VALUES, Cause.OVERDUE, Cause.NO_CONTROL_FILE}
+        return bool(self._reasons.keys() - benign)
 
     def begin(self, cause: Cause, reason: str) -> None:
         """Withdraw, and log the reason if that lasts. A later reason for the same cause replaces the earlier one."""

@@ -15,7 +15,7 @@ from typing import Any
 import msgspec
 
 from oneleader.runtime.cluster import address_book, admission, removals
-from oneleader.runtime.cluster.rejoin import peer_registry, rollback_detection
+from oneleader.runtime.cluster.rejoin import peer_registry, rollback_detection, supplied_values
 from oneleader.runtime.cluster.rejoin.eligibility import can_rejoin as can_rejoin
 from oneleader.runtime.cluster.rejoin.eligibility import find_recovery
 from oneleader.runtime.cluster.state_migration import describe_predecessor_state
@@ -53,8 +53,6 @@ def open_state(
         StorageError: The file is in use, cannot be written, or is missing and must not be created.
         UnsupportedSQLiteError: The SQLite library is too old.
     """
-    if create and not path.exists():
-        _require_safe_bootstrap(settings)
     me = settings.me
     sizes = {**settings.sizes, me.kind: len(settings.founders)} if settings.founders else settings.sizes
     identity = Identity(process.protocol, process.spec, settings.cluster, sizes, me)
@@ -80,6 +78,7 @@ def open_state(
             previous_spec=previous_spec,
             validate=partial(_validate_fields, settings, process),
             measure_age=rollback_detection.measure_age,
+            is_unused=_is_unused,
         )
     except (msgspec.DecodeError, KeyError) as error:
         problem = f"a stored value does not match the spec ({error})"
@@ -91,12 +90,10 @@ def open_state(
         ) from error
 
 
-def _require_safe_bootstrap(settings: Settings) -> None:
-    if settings.needs_state:
-        raise ForeignStateError(
-            f'{settings.config.state} does not exist, and with `bootstrap = "quorum"`, nodes that lose their disks '
-            "could start a second cluster. Remove that line"
-        )
+def _is_unused(fields: Mapping[str, bytes]) -> bool:
+    """Return whether a state has only ever waited for the first start of its cluster."""
+    is_waiting = admission.CREATION_ROW in fields and admission.ROW not in fields
+    return is_waiting and not rollback_detection.is_outdated(fields) and not any(map(peer_registry.is_promise, fields))
 
 
 def _validate_fields(settings: Settings, process: Process[Any, Any], fields: Mapping[str, bytes]) -> None:
@@ -118,6 +115,7 @@ def _decode_fields(process: Process[Any, Any], fields: Mapping[str, bytes]) -> N
     runtime_decoders: dict[str, msgspec.msgpack.Decoder[Any]] = {
         peer_registry.ROW: peer_registry.STATES,
         rollback_detection.ROW: rollback_detection.KEPT,
+        supplied_values.ROW: supplied_values.STORED,
         address_book.ROW: address_book.PLACES,
         removals.ROW: removals.DEPARTURES,
         removals.EXCLUSION_ROW: removals.EXCLUSION,
@@ -143,7 +141,6 @@ def check_state(settings: Settings, process: Process[Any, Any]) -> bool:
     """
     path = Path(settings.config.state).resolve()
     if not state_exists(path, may_be_lost=can_rejoin(settings, process)):
-        _require_safe_bootstrap(settings)
         return False
     journal = journal_path(path)
     for needed in (path, journal if journal.exists() else path.parent):

@@ -259,11 +259,15 @@ class Wiring:
         self.cluster.handle_connection(peer)
 
     def _withdraw(self) -> None:
-        """Report a failure while the node could form a second cluster, and end the report afterwards."""
-        if self.cluster.admission is not None and (dispute := self.cluster.admission.dispute) is not None:
-            self.node.withdrawal.begin(Cause.DISPUTE, dispute)
-        else:
-            self.node.withdrawal.end(Cause.DISPUTE)
+        """Stay out of leadership while the node could form a second cluster, or lacks its application's values."""
+        admission = self.cluster.admission
+        assert admission is not None
+        reasons = {Cause.DISPUTE: admission.dispute, Cause.LOST_VALUES: admission.explain_missing_values()}
+        for cause, reason in reasons.items():
+            if reason is None:
+                self.node.withdrawal.end(cause)
+            else:
+                self.node.withdrawal.begin(cause, reason)
 
     def _send_lease_note(self, to: int, note: bytes, payload: bytes) -> None:
         peer = Name(self._process.kind, to)

@@ -9,6 +9,7 @@ from typing import Protocol
 
 from oneleader.runtime.base.task_supervisor import TaskSupervisor
 from oneleader.runtime.base.time_format import format_duration
+from oneleader.runtime.cluster.admission import Admission
 from oneleader.runtime.cluster.rejoin.rejoiner import RejoinStatus
 from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.coordination.transport import CoordinationTransport
@@ -27,6 +28,7 @@ class AssessedNode(Protocol):
     transport: TcpTransport | CoordinationTransport
     announcer: LeaderAnnouncer
     tasks: TaskSupervisor
+    admission: Admission | None
 
     def list_members(self) -> tuple[Name, ...]: ...
 
@@ -58,6 +60,8 @@ def assess_readiness(node: AssessedNode, disk_problem: str | None) -> Readiness:
         return Readiness(False, disk_problem or NOT_RESPONDING)
     if (rejoining := node.describe_rejoining()) is not None:
         return Readiness(False, rejoining.reason)
+    if node.admission is not None and (wait := node.admission.describe_resumption()) is not None:
+        return Readiness(False, f"no known leader: {wait}")
     if replica.is_suspended:
         return Readiness(False, "the node stays out of elections until its peers accept it; its log says why")
     if replica.lease is not None and (seconds := replica.lease.measure_grant_delay()):

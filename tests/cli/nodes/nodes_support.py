@@ -43,7 +43,9 @@ class Nodes:
         known = range(1, (self.founders or self.size) + 1)
         trace = f'trace = "{self.folder}/{{node}}.ndjson"\n'
         more = (
-            f"founders = {json.dumps([f'node{n}' for n in known])}\nbootstrap = 'all'\n{trace}" if self.founders else ""
+            f"founders = {json.dumps([f'node{n}' for n in known])}\nbootstrap = 'disposable'\n{trace}"
+            if self.founders
+            else ""
         )
         self.http = {n: ports[self.size + n - 1] for n in range(1, self.size + 1)}
         for number, port in self.http.items():

@@ -79,6 +79,14 @@ def test_chaos_run_has_no_split_brain(tmp_path: Path, seed: int) -> None:
     assert found.blocks > 0
 
 
+def test_no_mishap_of_the_whole_cluster_lowers_a_token(tmp_path: Path) -> None:
+    world = asyncio.run(suffer(Request(tmp_path, 1.0, 1, network="proxy", disks="sound", has_mishaps=True)))
+    found = judge_run(world)
+    assert found.problems == []
+    assert world.faults["volumes missed one start"] == 1
+    assert found.tokens >= 6
+
+
 @pytest.mark.parametrize(
     ("first_log", "explained", "problem_count"),
     [

@@ -70,7 +70,12 @@ class Hosts(Cluster):
         super().__init__(directory)
         self.directory, self._stack, self._is_busy = directory, stack, is_busy
         self._ports = iter(free_ports(16))
-        self.config = {"cluster": "test", "state": f"{directory}/{{node}}.state", "bootstrap": "all", "members": {}}
+        self.config = {
+            "cluster": "test",
+            "state": f"{directory}/{{node}}.state",
+            "bootstrap": "disposable",
+            "members": {},
+        }
         self.election_class, self.processes = AsyncElection, AsyncElection.processes
 
     def install(self, spec, upgrades=None):

@@ -10,12 +10,11 @@ import pytest
 from oneleader import AsyncElection
 from oneleader.generated.production.node import PROCESS
 from oneleader.runtime.cluster import admission
-from oneleader.runtime.cluster.rejoin import bootstrap, peer_registry
+from oneleader.runtime.cluster.rejoin import peer_registry
 from oneleader.runtime.configuration.reading import ConfigError, load_settings
 from oneleader.runtime.hosting.services.founding import found_cluster
 from oneleader.runtime.node.lifecycle.state_file import open_state
 from oneleader.runtime.persistence.storage import ForeignStateError
-from oneleader.runtime.protocol.process import Name
 from tests.runtime.cluster.admission_support import (
     ElectionWithoutRejoining,
     wait_for_dials,
@@ -113,7 +112,7 @@ def test_nodes_that_missed_the_founding_learn_that_they_are_founders(election_cl
     deaf = {1, 2}
 
     async def main():
-        async with open_cluster(tmp_path, election_class=election_class, bootstrap="all") as cluster:
+        async with open_cluster(tmp_path, election_class=election_class, bootstrap="disposable") as cluster:
             monkeypatch.setattr(admission.Admission, "_handle_report", deafen(admission.Admission._handle_report))
             await cluster.start_all()
             await eventually_async(lambda: not cluster.nodes["node1"].replica.is_suspended)
@@ -130,7 +129,7 @@ def test_nodes_that_missed_the_founding_learn_that_they_are_founders(election_cl
     asyncio.run(main())
 
 
-@pytest.mark.parametrize("mode", ["quorum", "all", "command"])
+@pytest.mark.parametrize("mode", ["all", "command"])
 def test_setting_has_no_effect_on_a_running_cluster_with_a_member_down(mode, tmp_path):
     async def main():
         async with open_cluster(tmp_path) as cluster:
@@ -169,16 +168,6 @@ def test_node_refuses_to_host_locks_with_terms_from_the_clock(tmp_path):
                 await cluster.start("node1", locks="127.0.0.1:0")
 
     asyncio.run(main())
-
-
-def test_empty_node_refuses_to_trust_a_quorum(tmp_path):
-    async def main():
-        async with open_cluster(tmp_path, bootstrap="quorum") as cluster:
-            with pytest.raises(ForeignStateError, match="quorum"):
-                await cluster.start("node1")
-
-    asyncio.run(main())
-    assert not any(tmp_path.glob("*.state"))
 
 
 def write_empty_state_of_an_earlier_release(cluster, monkeypatch, *, has_met_a_peer):
@@ -231,13 +220,6 @@ def test_tokens_from_the_clock_keep_rising_after_all_disks_are_lost(count, tmp_p
     asyncio.run(main())
 
 
-def test_founders_that_conclude_at_once_start_in_the_same_term():
-    births = {Name("node", number): 5_000_000 + 1_000_000 * number for number in range(3)}
-    census = bootstrap.Census(1, births, frozenset(births))
-    foundings = [bootstrap.conclude(census, births.keys() - {me}, me, births[me], follows_clock=True) for me in births]
-    assert [founding.floor for founding in foundings] == [7000] * 3
-
-
 def test_cluster_is_founded_again_when_the_last_state_is_lost_while_the_others_rejoin(tmp_path):
     """This is how pods with `emptyDir` are replaced if they are all deleted at once."""
 
@@ -277,10 +259,10 @@ def test_rejoining_does_not_move_the_term_to_the_clock(tmp_path):
 @pytest.mark.parametrize(
     ("settings", "message"),
     [
-        ({"bootstrap": 3}, 'expected "all" or "command"'),
-        ({"bootstrap": "every"}, 'expected "all" or "command"'),
+        ({"bootstrap": 3}, 'expected "all", "command" or'),
+        ({"bootstrap": "quorum"}, 'expected "all", "command" or'),
         ({"tokens-above": "now"}, 'or "clock"'),
-        ({**CLOCK, "locks": "127.0.0.1:9"}, "a node that grants `locks`"),
+        ({"tokens-above": 2**31, "locks": "127.0.0.1:9"}, "a node that grants `locks`"),
         ({"bootstrap": "all", "coordination": "etcd://127.0.0.1:2379/a"}, "^bootstrap: "),
     ],
 )

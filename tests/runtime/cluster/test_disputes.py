@@ -96,7 +96,7 @@ def test_emptied_node_that_lists_only_itself_stays_out(has_host_names, tmp_path)
             if has_host_names:
                 use_host_names(cluster)
             first = cluster.names[0]
-            await cluster.start_all(bootstrap="all")
+            await cluster.start_all(bootstrap="disposable")
             await wait_until_all_follow(cluster)
             await wipe(cluster, tmp_path, first)
             node = (await cluster.start(first, members=list_first(cluster, 1))).node
@@ -198,7 +198,10 @@ def test_running_cluster_does_not_yield_to_a_newer_node_that_lists_only_itself(t
 def test_foreign_node_at_the_address_of_a_known_member_stops_nobody(tmp_path):
     async def main():
         (tmp_path / "other").mkdir()
-        async with open_cluster(tmp_path / "other", 1) as other, open_cluster(tmp_path, bootstrap="all") as cluster:
+        async with (
+            open_cluster(tmp_path / "other", 1) as other,
+            open_cluster(tmp_path, bootstrap="disposable") as cluster,
+        ):
             use_host_names(cluster)
             await other.start("other-0", members={"other-0": other.config["members"]["node1"]})
             await other.wait_for_leader()

@@ -41,7 +41,7 @@ def test_wrong_member_or_address_stores_nothing(follow, monkeypatch, names):
             ("move-leader", dead),
         ):
             assert await hosts.run(command[0], leader, *command[1:]) == 2, command
-        assert await hosts.run("members", leader, "remove", unknown) == 0
+        assert await hosts.run("members", leader, "remove", unknown) == 2
         nowhere = hosts.create_address()
         for name, address, old in (
             (unknown, addresses[new], None),
@@ -117,13 +117,12 @@ def test_running_member_is_not_removed_while_another_hangs(follow, monkeypatch):
     follow(procedure, "production_members")
 
 
-def test_removal_of_an_unknown_node_warns_and_fails_only_if_strict(follow, capsys):
+def test_removal_of_an_unknown_node_is_refused_but_a_repeated_removal_succeeds(follow, capsys):
     async def procedure(hosts):
         leader, _, member = await hosts.found()
-        for options, status in (((), 0), (("--strict",), 2)):
-            assert await hosts.run("members", leader, "remove", "node7", *options) == status
-            assert "node7" in capsys.readouterr().err
+        assert await hosts.run("members", leader, "remove", "node7") == 2
+        assert "node7" in capsys.readouterr().err
         for _ in range(2):
-            assert await hosts.run("members", leader, "--strict", "remove", member) == 0
+            assert await hosts.run("members", leader, "remove", member) == 0
 
     follow(procedure, "production_members")

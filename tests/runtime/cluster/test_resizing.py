@@ -28,7 +28,7 @@ def test_cluster_grows_and_shrinks_by_starting_over(name, rejoins, tmp_path):
     modules = generate_package(protocol, "oneleader.runtime", None, support)
 
     async def main(election_class):
-        async with open_cluster(tmp_path, 5, election_class=election_class, bootstrap="all") as cluster:
+        async with open_cluster(tmp_path, 5, election_class=election_class, bootstrap="disposable") as cluster:
             floor = 0
             for size in (1, 3, 5, 3, 1):
                 members = list_first(cluster, size)

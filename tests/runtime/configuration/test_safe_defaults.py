@@ -8,7 +8,7 @@ from oneleader import Election
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.generated.production.node import PROCESS
 from oneleader.generated.production.testing import Cluster
-from oneleader.modelcheck.analysis.shiftable_numbers import can_shift
+from oneleader.modelcheck.analysis.shiftable_numbers import can_shift, can_skip
 from oneleader.runtime.configuration.reading import ConfigError, load_settings, settings_of
 from oneleader.runtime.protocol.process import Given, Rejoining
 from tests.runtime.cluster.runbook_support import generate_files, load_spec
@@ -24,13 +24,14 @@ WITH_DATA = replace(PROCESS, durable=(*PROCESS.durable, "position"))
     ("process", "keys", "expected"),
     [
         (PROCESS, {}, ("all", "clock")),
-        (PROCESS, {"bootstrap": "quorum"}, ("all", "clock")),
         (PROCESS, {"bootstrap": "command"}, ("command", "clock")),
         (PROCESS, {"tokens-above": 0}, ("command", 0)),
         (PROCESS, {"tokens-above": 1000}, ("command", 1000)),
-        (PROCESS, {"locks": "127.0.0.1:2"}, ("command", 0)),
+        (PROCESS, {"locks": "127.0.0.1:2"}, ("command", "clock")),
         (WITH_DATA, {}, ("command", "clock")),
-        (WITH_DATA, {"bootstrap": "all"}, ("all", "clock")),
+        (WITH_DATA, {"bootstrap": "all"}, ("command", "clock")),
+        (WITH_DATA, {"bootstrap": "disposable"}, ("disposable", "clock")),
+        (replace(WITH_DATA, shifts_terms=False, orders_terms=True), {}, ("command", "clock")),
         (replace(WITH_DATA, rejoining=Rejoining("term", "voted_for", copies=("position",))), {}, ("all", "clock")),
         (replace(WITH_DATA, given={"position": Given(bool)}), {"given": {"position": FLAGS}}, ("all", "clock")),
         (replace(PROCESS, shifts_terms=False), {}, ("command", 0)),
@@ -47,19 +48,20 @@ def test_cluster_starts_by_itself_only_if_a_second_start_is_harmless(process, ke
 @pytest.mark.parametrize(
     ("edits", "expected"),
     [
-        ((), True),
-        ((("    term := term + 1\n", "    term := term + term + 1\n"),), False),
+        ((), (True, True)),
+        ((("    term := term + 1\n", "    term := term + term + 1\n"),), (False, False)),
         (
             (
                 ("process node:\n", "process node:\n    durable stood_in: nat = 0\n"),
                 ("    term := term + 1\n", "    term := term + 1\n    stood_in := term\n"),
             ),
-            False,
+            (False, True),
         ),
     ],
 )
-def test_terms_come_from_the_clock_only_if_the_election_stays_the_same(edits, expected):
-    assert can_shift(load_spec(edits), ["term"]) == expected
+def test_terms_come_from_the_clock_only_if_their_size_plays_no_part(edits, expected):
+    protocol = load_spec(edits)
+    assert (can_shift(protocol, ["term"]), can_skip(protocol, "term")) == expected
 
 
 def test_founders_start_in_the_initial_state_of_the_spec_except_for_the_term():

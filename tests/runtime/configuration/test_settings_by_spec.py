@@ -32,7 +32,7 @@ def list_examples(names):
         "cluster": "test",
         "node": names[0],
         "state": "state",
-        "bootstrap": "all",
+        "bootstrap": "disposable",
         "actions": [],
         "timers": {},
         "members": {name: f"127.0.0.1:{port}" for port, name in enumerate(names, 1)},
@@ -82,8 +82,7 @@ def test_pairs_of_settings_are_accepted_or_refused_as_listed(spec):
                 assert (errors[-1] is None) == refused.isdisjoint(pair), (pair, errors[-1])
             advised = {key for error in filter(None, errors) for key in re.findall(r"\b[Ss]et [`\[]?([a-z-]+)", error)}
             assert not advised & refused
-            for floor in ("clock", 2**62):
-                assert find_error(required | {"locks": examples["locks"], "tokens-above": floor})
+            assert find_error(required | {"locks": examples["locks"], "tokens-above": 2**62})
 
 
 def test_traces_of_changing_members_with_host_names_and_skipped_terms_are_valid(tmp_path_factory):

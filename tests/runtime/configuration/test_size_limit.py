@@ -46,7 +46,7 @@ def test_node_does_not_rejoin_above_the_size():
 def test_guarantee_is_not_in_force_above_the_size(size, is_covered, tmp_path):
     async def main():
         async with open_cluster(tmp_path, size, election_class=LimitedElection) as cluster:
-            await cluster.start_all(exclusive=is_covered, bootstrap="all", **{"tokens-above": 1000})
+            await cluster.start_all(exclusive=is_covered, bootstrap="disposable", **{"tokens-above": 1000})
             leader, token = await cluster.wait_for_leader()
             assert token > 1000
             node = cluster.nodes[leader]

@@ -68,7 +68,7 @@ def test_sole_founder_leads_and_adds_a_member(tmp_path):
     ports = free_ports(2)
 
     async def grow(process) -> list[str]:
-        keys = {"founders": ("node1",), "bootstrap": "all", "exclusive": False}
+        keys = {"founders": ("node1",), "bootstrap": "disposable", "exclusive": False}
         first = configure(process, tmp_path, ports[:1], **keys)
         second = configure(process, tmp_path, ports, 2, **keys)
         async with open_node(first, process) as founder, open_node(second, process), asyncio.timeout(SECONDS):

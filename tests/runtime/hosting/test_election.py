@@ -68,7 +68,8 @@ def test_members_with_host_names_connect_with_tls(tmp_path):
 
 def test_state_file_is_bound_to_the_host_names(tmp_path):
     config = configure(tmp_path, 2)
-    Election(config, node="web-0").__enter__().close()
+    with Election(config, node="web-0") as election, Election(config, node="web-1"):
+        election.wait_for()
     config["members"]["web-2"] = config["members"].pop("web-1")
     with pytest.raises(ForeignStateError, match="Restore the previous names"):
         Election(config, node="web-0").start()

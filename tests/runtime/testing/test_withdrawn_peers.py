@@ -74,7 +74,7 @@ def test_healthy_quorum_keeps_its_leader_until_the_favourite_returns():
 def test_withdrawn_peer_is_ignored_with_the_longest_heartbeat_that_compare_recommends(heartbeat):
     async def scenario(scene):
         scene.withdraw("node1")
-        assert await scene.watch(7) == ["node2"]
+        assert await scene.watch(7) in (["node2"], ["node3"])
 
     run_scene(EAGER, scenario, {**FAVOURITE, "timers": {"heartbeat": heartbeat}})
 

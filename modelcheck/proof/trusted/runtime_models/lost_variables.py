@@ -141,7 +141,7 @@ def _reject_election_data(protocol: Protocol, roles: ElectionRoles, lost: Sequen
     """
     assert protocol.leader is not None
     relied_on = _trace_sources(protocol, roles, protocol.leader.elected_by or ())
-    for request in list_answered(protocol, roles.ballot):
+    for request in _list_election_messages(protocol, roles.ballot):
         nodes = walk_nodes(protocol.routines)
         sends = (node for node in nodes if isinstance(node, ir.Send | ir.Broadcast) and node.message == request)
         handlers = (
@@ -154,6 +154,20 @@ def _reject_election_data(protocol: Protocol, roles: ElectionRoles, lost: Sequen
                 f"a node can lose `{variable.whole or variable.name}`, on which its votes depend",
                 line=variable.span.line,
             )
+
+
+def _list_election_messages(protocol: Protocol, ballot: str) -> list[str]:
+    """Return the messages of the vote, and those of each earlier round that a timeout starts, such as a pre-vote."""
+    timeouts = tuple(item for item in protocol.handlers if isinstance(item.event, ir.OnTimeout))
+    nodes = walk_with_callees(protocol, timeouts)
+    probes = {node.message for node in nodes if isinstance(node, ir.Send | ir.Broadcast)}
+    requests = list_answered(protocol, ballot)
+    messages = [ballot, *requests]
+    for request in requests:
+        for reply in list_answered(protocol, request):
+            if earlier := probes.intersection(list_answered(protocol, reply)):
+                messages += (reply, *earlier)
+    return messages
 
 
 def _trace_sources(protocol: Protocol, roles: ElectionRoles, root: object) -> set[str | int]:

@@ -280,7 +280,7 @@ def test_rejoined_node_keeps_the_promises_that_it_has_forgotten(tmp_path):
 
 def test_node_of_a_spec_without_rejoining_stays_out(tmp_path):
     async def main():
-        async with open_cluster(tmp_path, election_class=ElectionWithoutRejoining, bootstrap="all") as cluster:
+        async with open_cluster(tmp_path, election_class=ElectionWithoutRejoining, bootstrap="disposable") as cluster:
             await cluster.start_all()
             _, _, (lost, _) = await settle(cluster)
             await restart_with(cluster, tmp_path, {lost: {}})

@@ -57,7 +57,7 @@ def make_config(directory, size=3, **settings):
     members = {name: f"127.0.0.1:{port}" for name, port in zip(NAMES, free_ports(size), strict=False)}
     given = {"weight": dict.fromkeys(members, 1)}
     config = {"cluster": "test", "state": f"{directory}/{{node}}.state", "members": members, "given": given}
-    return config | {"bootstrap": "all", **settings}
+    return config | {"bootstrap": "disposable", **settings}
 
 
 @contextlib.asynccontextmanager

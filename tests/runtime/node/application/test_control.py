@@ -64,7 +64,7 @@ def config(tmp_path):
     keys = make_config(tmp_path, 1)
     (path := tmp_path / "node.toml").write_text(
         f'cluster = "test"\nstate = "{keys["state"]}"\nmembers.node1 = "{keys["members"]["node1"]}"\n'
-        'given.weight.node1 = 1\nbootstrap = "all"\n'
+        'given.weight.node1 = 1\nbootstrap = "disposable"\n'
     )
     return str(path)
 

@@ -81,7 +81,7 @@ def test_result_beyond_64_bits_is_rejected_as_a_whole(election):
 
 
 def test_node_that_does_not_take_part_differs_from_a_false_guard(package, tmp_path):
-    config = make_config(tmp_path, bootstrap="all")
+    config = make_config(tmp_path, bootstrap="disposable")
     with package.Election(config, node="node1") as alone, package.Election(config, node="node1") as standby:
         assert alone.snapshot().unavailable
         for call in (lambda: alone.inputs.flushed(1), lambda: standby.inputs.flushed(1), standby.snapshot):

@@ -31,7 +31,7 @@ class Hosts:
         for directory in self.directories:
             directory.mkdir(parents=True)
             (directory / "node.toml").write_text(
-                f'cluster = "c"\nnode = "{directory.name}"\nstate = "{directory}/state"\nbootstrap = "all"\n'
+                f'cluster = "c"\nnode = "{directory.name}"\nstate = "{directory}/state"\nbootstrap = "disposable"\n'
                 f'{settings}\n[timers]\nelection = "2 s .. 3 s"\nheartbeat = "200 ms"\n[members]\n{members}'
             )
 

@@ -113,7 +113,7 @@ def test_history_is_linearizable(tmp_path, register_packages, exclusive):
             for name in NAMES:
                 dialled = {other: ports[name] if other == name else links[name, other].address.port for other in NAMES}
                 (tmp_path / f"{name}.toml").write_text(
-                    f'cluster = "c"\nnode = "{name}"\nstate = "{name}.state"\nbootstrap = "all"\n'
+                    f'cluster = "c"\nnode = "{name}"\nstate = "{name}.state"\nbootstrap = "disposable"\n'
                     f'exclusive = {exclusive}\n[timers]\nelection = "2 s .. 2500 ms"\nheartbeat = "200 ms"\n[members]\n'
                     + "".join(f'{other} = "127.0.0.1:{port}"\n' for other, port in dialled.items())
                 )

@@ -72,7 +72,7 @@ def test_node_takes_a_commit_that_only_the_leader_still_has():
     run_with_leader(scenario)
 
 
-@pytest.mark.parametrize("bootstrap", ["all", "command"])
+@pytest.mark.parametrize("bootstrap", ["disposable", "command"])
 @pytest.mark.parametrize("is_confirmed", [False, True], ids=["unaided", "confirmed"])
 def test_script_that_polls_every_second_sees_the_lost_entry(is_confirmed, bootstrap):
     async def scenario(cluster, one, two, three):

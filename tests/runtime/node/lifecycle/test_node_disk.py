@@ -196,7 +196,7 @@ def test_node_that_cannot_rejoin_says_for_whom_it_waits_to_found(tmp_path):
         processes: ClassVar = {"node": replace(PROCESS, rejoining=None)}
 
     async def main():
-        async with open_cluster(tmp_path, election_class=FixedElection, bootstrap="all") as cluster:
+        async with open_cluster(tmp_path, election_class=FixedElection, bootstrap="disposable") as cluster:
             status = (await cluster.start("node1")).node.status()
             assert (status.rejoining.round, status.rejoining.waiting_for) == (0, ("node2", "node3"))
             assert status.readiness.reason == status.rejoining.reason

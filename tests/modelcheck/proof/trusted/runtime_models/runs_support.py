@@ -124,17 +124,28 @@ class RejoinRun(Run):
 
 
 class BootstrapRun(Run):
-    def __init__(self, flaw="", nodes="abc"):
-        super().__init__(Bootstrap(FiniteUniverse({"Node": nodes, "Int": range(12)}), {}, flaw))
+    """The last node has a wrong clock, which shows the right time unless a script says otherwise."""
+
+    def __init__(self, flaw="", nodes="abc", tolerance=1):
+        self.nodes = nodes
+        fixed = {"is_wrong": lambda node: node == nodes[-1], "tolerance": lambda: tolerance}
+        super().__init__(Bootstrap(FiniteUniverse({"Node": nodes, "Int": range(12)}), fixed, flaw))
 
     def do_meet(self, node, peers):
         for peer in peers:
             self.take("hear", node, peer, self.state.birth(peer))
 
-    def do_ask(self, node, peers):
+    def do_ask(self, node, peers, time=None):
+        time = self.state.now() if time is None else time
         for peer in peers:
-            self.take("report", peer, self.state.nonce(node))
-            self.take("confirm", node, peer, self.state.nonce(node))
+            self.take("report", peer, self.state.nonce(node), time)
+            self.take("confirm", node, peer, self.state.nonce(node), time)
+
+    def do_conclude(self, node, absent):
+        """Found the cluster at the earliest time that the node has collected."""
+        peers = [peer for peer in self.nodes if peer not in (node, absent)]
+        floor = min(self.state.time(node, peer) for peer in peers)
+        self.take("found", node, absent, self.state.now(), floor, node, peers[0])
 
 
 Configuration = namedtuple("Configuration", "members version")

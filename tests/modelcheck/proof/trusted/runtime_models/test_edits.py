@@ -167,6 +167,28 @@ def test_data_that_voters_compare_prevents_rejoining_even_if_it_is_copied(name):
         build_guarantee_obligations(edit((*UP_TO_DATE, *INDIRECT_INDEXES[name])), REJOIN)
 
 
+@pytest.mark.parametrize(
+    "comparison",
+    [
+        (
+            ("message ask(next_term: nat)", "message ask(next_term: nat, index: int 0..1)"),
+            ("broadcast ask(term + 1)", "broadcast ask(term + 1, last_index)"),
+            ("on ask(t) from pre_candidate if", "on ask(t, index) from pre_candidate if index >= last_index and"),
+        ),
+        (
+            ("message yes(next_term: nat)", "message yes(next_term: nat, index: int 0..1)"),
+            ("send yes(term + 1)", "send yes(term + 1, last_index)"),
+            ("send yes(t)", "send yes(t, last_index)"),
+            ("on yes(t) from voter if", "on yes(t, index) from voter if index <= last_index and"),
+        ),
+    ],
+    ids=["by the voter", "by the candidate"],
+)
+def test_data_that_only_the_pre_vote_compares_prevents_rejoining(comparison):
+    with pytest.raises(UnmetError, match="on which its votes depend"):
+        build_guarantee_obligations(edit((UP_TO_DATE[0], UP_TO_DATE[-1], *comparison)), REJOIN)
+
+
 def test_quorum_that_is_no_majority_needs_confirmation_to_rejoin():
     _, results = prove((*EDITS["tie breaker"], (",\n    confirmed by heartbeat_ack from a quorum within election", "")))
     assert results[REJOIN].unmet

@@ -29,7 +29,7 @@ WINNER_LOSES_DISK = "campaign b 1; collect b a; lose_disk a 0; ask a cde; collec
 A_MOVES_AWAY = "publish a ab; grant a ab; change a ab ab; publish a ab; change a a ab; grant a a"
 A_LEADS = "elect a 1 abc; restamp a"
 A_SHRINKS = f"{A_LEADS}; commit a abc; change a abc abc; commit a ab; change a ab ab; commit a ab"
-A_FOUNDS = "meet a bc; ask a bc; found a a"
+A_FOUNDS = "meet a bc; ask a bc; conclude a a"
 RUNS = {
     Lease: LeaseRun,
     Rejoin: RejoinRun,
@@ -68,12 +68,15 @@ COUNTEREXAMPLES = {
         "rejoining nodes answer round 2": f"{WINNER_LOSES_DISK}; rejoin a b bde; {D_WINS}",
     },
     Bootstrap: {
-        "one member may be absent": f"{A_FOUNDS}; lose_disk b; meet b c; ask b c; found b a",
+        "one member may be absent": f"{A_FOUNDS}; lose_disk b; meet b c; ask b c; conclude b a",
         "a single collect": "store c; lose_disk a; meet a b; ask a b; store b; lose_disk c; meet a c; ask a c; "
-        "found a a",
-        "an old echo counts": "report b 1; report c 1; store b; lose_disk a; meet a bc; confirm a b 1; confirm a c 1; "
-        "found a a",
-        "any birth may join": f"{A_FOUNDS}; join b 3 1; lose_disk b; join b 3 1",
+        "conclude a a",
+        "an old echo counts": "report b 1 1; report c 1 4; store b; lose_disk a; meet a bc; confirm a b 1 1; "
+        "confirm a c 1 4; found a a 4 4 a c",
+        "one clock suffices": "meet a bc; ask a b; ask a c 4; found a a 3 4 c c",
+        "clocks may disagree": "meet a bc; ask a b; ask a c 0; found a a 3 0 a c",
+        "the time of the file counts": "meet a bc; ask a bc 1; found a a 1 1 a b",
+        "any birth may join": f"{A_FOUNDS}; join b 3 1 3; lose_disk b; join b 3 1 3",
     },
     Reconfiguration: {
         "change without a lease": "elect c 1 bc; grant c bc; elect a 2 ab; publish a ab; change a ab ab; "
@@ -112,7 +115,7 @@ POSSIBLE = {
     "election during a rejoin": (RejoinRun, f"lose_disk e 0; ask e ab; {A_WINS}"),
     "founding after all disks are lost": (
         BootstrapRun,
-        f"{A_FOUNDS}; join b 3 1; restart c; join c 3 1; lose_disk a; lose_disk b; lose_disk c; {A_FOUNDS}",
+        f"{A_FOUNDS}; join b 3 1 3; restart c; join c 3 1 3; lose_disk a; lose_disk b; lose_disk c; {A_FOUNDS}",
     ),
     "a deposed leader changes the members": (
         MembershipRun,
