@@ -91,7 +91,7 @@ class World:
         lines = [f'cluster = "bench"\nnode = "{node}"\nstate = "{self.folder}/{node}.state"']
         lines += [f'trace = "{self.folder}/{node}.ndjson"']
         address = self.reached.get(node, self.address)
-        lines += [f'coordination = "{address}"'] if address else ['bootstrap = "all"']
+        lines += [f'coordination = "{address}"'] if address else ['bootstrap = "disposable"']
         for section, entries in {"timers": timers, "members": self.members}.items():
             lines += [f"[{section}]", *(f'{name} = "{value}"' for name, value in entries.items())] if entries else []
         path.write_text("\n".join(lines) + "\n", encoding="utf-8")

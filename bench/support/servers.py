@@ -212,7 +212,7 @@ class HostingGroup(Server):
             config = self.folder / f"node{number + 1}.toml"
             config.write_text(
                 f'cluster = "group"\nnode = "node{number + 1}"\nstate = "{self.folder}/{{node}}.state"\n'
-                'bootstrap = "all"\n'
+                'bootstrap = "disposable"\n'
                 f'locks = "127.0.0.1:{self.locks[number]}"\nlongest-lease = "{self.longest}"\n'
                 f'[timers]\nelection = "{self.elections[number]}"\nheartbeat = "20 ms"\n[members]\n{members}\n',
                 encoding="utf-8",

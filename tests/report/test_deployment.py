@@ -20,7 +20,7 @@ from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarant
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.report.applicability import find_status
 from oneleader.report.deployment import build_deployment_section
-from oneleader.report.earlier.first_start import restore_first_start
+from oneleader.report.earlier.first_start import restore_defaults, restore_first_start
 from oneleader.report.evidence import Evidence
 from oneleader.report.guarantees import claim_exclusivity, list_lease_terms, list_runtime_assumptions
 from oneleader.report.model import ClaimStatus, Coverage, NodeSettings
@@ -199,6 +199,15 @@ def test_clock_is_covered_only_if_the_spec_just_compares_terms(shifts_terms, tok
     assert list_coverage(PROVED_RAFT, **settings).get("tokens-above") is coverage
     facts = list_runtime_assumptions(replace(PROVED_RAFT, deployment=configure(RAFT, **settings)))
     assert ("assumption.clock_tokens" in {fact.text.kind for fact in facts}) == (coverage is Coverage.FULL)
+
+
+def test_earlier_report_keeps_the_first_start_of_its_release() -> None:
+    ordered = replace(REJOINS, shifts_terms=False, orders_terms=True)
+    assert list_coverage(PROVED_RAFT, support=ordered, tokens_above=None)["tokens-above"] is Coverage.PARTIAL
+    for support, grants_locks in ((ordered, False), (REJOINS, True)):
+        deployment = configure(RAFT, support, bootstrap=None, tokens_above=None, grants_locks=grants_locks)
+        earlier = restore_defaults(deployment)
+        assert (deployment.tokens_above, earlier.tokens_above, earlier.bootstrap) == ("clock", 0, "command")
 
 
 def test_absent_keys_get_the_defaults_of_a_node(tmp_path: Path) -> None:

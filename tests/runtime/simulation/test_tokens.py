@@ -7,7 +7,7 @@ import pytest
 
 from oneleader.generated.production.node import PROCESS
 from oneleader.runtime.cluster import admission, resumption
-from oneleader.runtime.cluster.rejoin import bootstrap
+from oneleader.runtime.cluster.rejoin import bootstrap, rejoiner
 from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.simulation.cluster import LeaseSettings, cluster_of
 from oneleader.runtime.simulation.guard import START_TIME, Guard
@@ -119,6 +119,22 @@ def test_one_wrong_clock_neither_stops_a_restart_nor_decides_its_token(wrong, er
         cluster.start(name)
     lowest = before if (error, running) == (IN_1970, 2) else stopped_at
     assert lowest < elect(cluster) < START_TIME // 1000 + cluster.loop.time() * 1e6
+
+
+@pytest.mark.parametrize("error", [0, NINE_HOURS])
+def test_advice_on_starting_over_has_a_floor_only_if_the_term_is_ahead_of_the_clock(error):
+    cluster = create()
+    set_clocks(cluster, NAMES[:3], error)
+    token = elect(cluster)
+    set_clocks(cluster, NAMES[:3], 0)
+    for name in NAMES[:2]:
+        cluster.kill(name)
+        cluster.members[name].disk.fields = {}
+    cluster.start_all()
+    cluster.run(5)
+    reason = cluster.members[NAMES[0]].guard.parts.rejoiner.describe().reason
+    assert "start over" in reason
+    assert (str(token + rejoiner.TERM_MARGIN) in reason) == bool(error)
 
 
 def test_rolling_restart_of_the_followers_keeps_the_leader_and_its_token():
