@@ -13,6 +13,7 @@ from typing import Any
 import msgspec
 
 from oneleader.runtime.base.terminal import print_fitted
+from oneleader.runtime.cli.watching import choose_interval, keep_changes, read_replies
 from oneleader.runtime.configuration.durations import DurationError, parse_duration
 from oneleader.runtime.configuration.reading import ConfigError, Settings, load_settings
 from oneleader.runtime.hosting.services.application import (
@@ -58,7 +59,7 @@ def run_watch_command(name: str, processes: Processes, line: list[str]) -> int:
     parser = argparse.ArgumentParser(
         prog=f"{name} watch",
         description="Print the stored outputs and the leadership of the node that runs on this host as a line of "
-        "JSON, and again after each change.",
+        "JSON, and again after each change. If the token expires, it prints a line without one.",
         epilog="The exit status is 1 when the node stops, and 4 if it is not running.",
     )
     add_node_arguments(parser)
@@ -113,9 +114,10 @@ def send_request(
 ) -> int:
     """Send a request to the node on this host, print any error, and return the exit status."""
     try:
-        text, status = _exchange(
-            load_settings(options.config, processes, options.node), msgspec.json.encode(request), on_success
-        )
+        settings = load_settings(options.config, processes, options.node)
+        if is_plain := request == WatchRequest():
+            request = WatchRequest(interval=choose_interval(settings, processes[settings.me.kind]))
+        text, status = _exchange(settings, msgspec.json.encode(request), on_success, shows_only_changes=is_plain)
     except (ConfigError, OverflowError, UnicodeError) as problem:
         text, status = str(problem), REFUSED
     except KeyboardInterrupt:
@@ -125,7 +127,9 @@ def send_request(
     return status
 
 
-def _exchange(settings: Settings, request: bytes, on_success: OnSuccess) -> tuple[str, int]:
+def _exchange(
+    settings: Settings, request: bytes, on_success: OnSuccess, *, shows_only_changes: bool
+) -> tuple[str, int]:
     """Send a request and print any snapshots. Return the text and the status of the reply."""
     if len(request) > MAX_REQUEST_BYTES:
         return REQUEST_TOO_LONG, REFUSED
@@ -135,16 +139,17 @@ def _exchange(settings: Settings, request: bytes, on_success: OnSuccess) -> tupl
         reason = problem.strerror or problem
         status = REFUSED if isinstance(problem, PermissionError) else NOT_PARTICIPATING
         return f"cannot reach a running node at {settings.config.state}: {reason}", status
-    with connection, connection.makefile("rb") as lines, contextlib.suppress(ConnectionError, msgspec.DecodeError):
+    with connection, contextlib.suppress(ConnectionError, msgspec.DecodeError):
         connection.sendall(request + b"\n")
-        for line in lines:
-            if "status" in (reply := msgspec.json.decode(line)):
+        replies = read_replies(connection)
+        for reply in keep_changes(replies) if shows_only_changes else replies:
+            if "status" in reply:
                 if reply["status"] == DONE:
                     on_success(reply)
                 is_old = "unknown field" in reply["text"]
                 return "the running node is too old: restart it first" if is_old else reply["text"], reply["status"]
             try:
-                print(line.decode(), end="", flush=True)
+                print(msgspec.json.encode(reply).decode(), flush=True)
             except BrokenPipeError:  # The reader has seen enough, and Python must not flush to it at exit.
                 os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
                 return "", DONE

@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import math
 from collections.abc import AsyncIterator, Callable
+from dataclasses import replace
 from http import HTTPStatus
+from urllib.parse import parse_qsl
 
 import msgspec
 
 from oneleader.runtime.base.private_sockets import close_on_fork
 from oneleader.runtime.node.api import Node
+from oneleader.runtime.replica.assurances import DEFAULT_ASSURANCE_SECONDS
 from oneleader.runtime.transport.addresses import Address
 from oneleader.runtime.transport.sockets import resolve
 
@@ -21,7 +25,11 @@ NO_METRICS = (
     b"metrics need the prometheus-client library: pip install prometheus-client (or install this wheel with its "
     b"`metrics` extra)\n"
 )
+INVALID_SECONDS = b"seconds: expected a number of at least 0.001, as in /leader?seconds=2.5\n"
+MIN_SECONDS = 0.001
 Answer = tuple[HTTPStatus, str, bytes]
+Handler = Callable[[float | None], Answer]
+"""Receives the most seconds of leadership that its answer may assure, or None if the body will not be sent."""
 
 
 @contextlib.asynccontextmanager
@@ -39,12 +47,12 @@ async def serving(node: Node, where: Address) -> AsyncIterator[Address]:
         OSError: The server cannot listen on `where`.
     """
     metrics = metrics_answer()
-    handlers: dict[str, Callable[[], Answer]] = {
-        "/healthz": lambda: _check_health(node),
-        "/readyz": lambda: _check_readiness(node),
-        "/leader": lambda: _report_leader(node),
-        "/status": lambda: (HTTPStatus.OK, "application/json", _encode_json(node.status())),
-        "/metrics": lambda: metrics(node),
+    handlers: dict[str, Handler] = {
+        "/healthz": lambda _: _check_health(node),
+        "/readyz": lambda _: _check_readiness(node),
+        "/leader": lambda seconds: _report_leader(node, seconds),
+        "/status": lambda seconds: _report_status(node, seconds),
+        "/metrics": lambda _: metrics(node),
     }
 
     writers: set[asyncio.StreamWriter] = set()
@@ -105,20 +113,31 @@ def _is_keep_alive(head: bytes) -> bool:
     return request.startswith((b"get ", b"head ")) and request.endswith(b" http/1.1") and not closes and not has_body
 
 
-def _build_response(head: bytes, handlers: dict[str, Callable[[], Answer]], keep_alive: bool) -> bytes:
+def _build_response(head: bytes, handlers: dict[str, Handler], keep_alive: bool) -> bytes:
     method, _, rest = head.partition(b" ")
-    path = rest.partition(b" ")[0].partition(b"?")[0].decode("latin-1")
+    path, _, query = rest.partition(b" ")[0].decode("latin-1").partition("?")
     if method not in (b"GET", b"HEAD"):
         status, content_type, body = HTTPStatus.METHOD_NOT_ALLOWED, "text/plain", b"only GET and HEAD are supported\n"
     elif (handler := handlers.get(path)) is None:
         status, content_type, body = HTTPStatus.NOT_FOUND, "text/plain", " ".join(handlers).encode() + b"\n"
+    elif (seconds := _parse_seconds(query)) is None:
+        status, content_type, body = HTTPStatus.BAD_REQUEST, "text/plain", INVALID_SECONDS
     else:
-        status, content_type, body = handler()
+        status, content_type, body = handler(seconds if method == b"GET" else None)
     response_head = (
         f"HTTP/1.1 {status.value} {status.phrase}\r\nContent-Type: {content_type}\r\nContent-Length: {len(body)}\r\n"
         f"Cache-Control: no-store\r\nConnection: {'keep-alive' if keep_alive else 'close'}\r\n\r\n"
     )
     return response_head.encode("latin-1") + (body if method == b"GET" else b"")
+
+
+def _parse_seconds(query: str) -> float | None:
+    """Return the seconds of leadership that a request asks for, or None if they are invalid."""
+    try:
+        seconds = float(dict(parse_qsl(query, keep_blank_values=True)).get("seconds", DEFAULT_ASSURANCE_SECONDS))
+    except ValueError:
+        return None
+    return seconds if MIN_SECONDS <= seconds < math.inf else None
 
 
 def _check_health(node: Node) -> Answer:
@@ -151,9 +170,14 @@ def _check_readiness(node: Node) -> Answer:
     return status, "text/plain", f"{readiness.reason}\n".encode()
 
 
-def _report_leader(node: Node) -> Answer:
+def _report_status(node: Node, seconds: float | None) -> Answer:
+    status = replace(node.status(), leader=node.announcer.leader(seconds))
+    return HTTPStatus.OK, "application/json", _encode_json(status)
+
+
+def _report_leader(node: Node, seconds: float | None) -> Answer:
     """Report who the leader is, with status 200 only on the leader, so that a load balancer routes requests there."""
-    leader = node.announcer.leader()
+    leader = node.announcer.leader(seconds)
     leads = node.token() is not None and leader is not None and leader.node == str(node.settings.me)
     status = HTTPStatus.OK if leads else HTTPStatus.SERVICE_UNAVAILABLE
     return status, "application/json", _encode_json(leader and {"leads": leads, **msgspec.to_builtins(leader)})

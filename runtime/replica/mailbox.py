@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any
 
 from oneleader.runtime.protocol.process import Name, Process
 from oneleader.runtime.protocol.steps import Reset, Send, Stop
 from oneleader.runtime.protocol.wire import Letter, MessageDecodeError, codec_of, name_in
+from oneleader.runtime.replica.assurances import Assurances
 from oneleader.runtime.replica.counters import Counts
 from oneleader.runtime.replica.environment import World
 from oneleader.runtime.replica.lease.layer import LeaseLayer
@@ -21,8 +23,11 @@ def get_message_name(letter: Letter) -> str:
 class Mailbox:
     """The incoming and outgoing messages of one process, which it adds to `counts`."""
 
-    def __init__(self, process: Process[Any, Any], me: int, world: World, counts: Counts) -> None:
+    def __init__(
+        self, process: Process[Any, Any], me: int, world: World, counts: Counts, assurances: Assurances
+    ) -> None:
         self._process, self._me, self._world, self._counts = process, me, world, counts
+        self._assurances = assurances
         self._codec = codec_of(process)
         self.next_number = world.random.getrandbits(62)
         """The number of the next message. It starts at random, so that no reply to an earlier run matches it."""
@@ -82,8 +87,21 @@ class Mailbox:
         confirmation = self._process.confirmation
         if confirmation is not None and name == confirmation.message:
             self.acknowledged_at = self._world.loop.time()
+        self._assurances.send(partial(self._transmit, to, letter, payload, lease, state, is_leader, is_reply))
+
+    def _transmit(
+        self,
+        to: Name,
+        letter: Letter,
+        payload: bytes,
+        lease: LeaseLayer | None,
+        state: Any,
+        is_leader: bool,
+        is_reply: bool,
+    ) -> None:
+        confirmation = self._process.confirmation
         if lease is not None and confirmation is not None and to.kind == self._process.kind and to.number != self._me:
-            if name == confirmation.message and is_reply:
+            if is_reply and get_message_name(letter) == confirmation.message:
                 if lease.send_with_grant(to.number, letter.answers, payload, confirmation.read_lowest_token(state)):
                     return
             elif is_leader and lease.send_with_ask(to.number, letter.number, payload):

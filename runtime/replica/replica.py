@@ -10,8 +10,8 @@ If a step fails, its messages cannot be encoded, or its state cannot be stored, 
 message is sent, and the process stops permanently.
 
 A replica delegates the work within that order: `Mailbox` handles messages, `DurableVariables` the stored state,
-`LeadershipExpiry` the end of leadership, `CampaignPolicy` and `FastFailover` the timing of elections, and
-`WithdrawnPeers` the messages that are lost on purpose.
+`LeadershipExpiry` the end of leadership, `Assurances` the times given to other processes, `CampaignPolicy` and
+`FastFailover` the timing of elections, and `WithdrawnPeers` the messages that are lost on purpose.
 """
 
 from __future__ import annotations
@@ -29,6 +29,7 @@ from oneleader.runtime.protocol.process import Everyone, Name, Process
 from oneleader.runtime.protocol.steps import Impossible, Reset, Send, Step, Stop
 from oneleader.runtime.protocol.wire import Letter, MessageDecodeError, NumberTooLargeError, fields_of
 from oneleader.runtime.replica.actions import ActionRunner, is_enabled
+from oneleader.runtime.replica.assurances import Assurances
 from oneleader.runtime.replica.campaign import CampaignPolicy
 from oneleader.runtime.replica.counters import Counts
 from oneleader.runtime.replica.durable_variables import DurableVariables
@@ -71,7 +72,6 @@ class Replica:
         """The inputs and actions that something has asked for since the process started, or that it runs by itself."""
         self.on_request: Callable[[str, tuple[Any, ...], bool], None] = lambda *_: None
         """Called with the name and the arguments of a request, and whether its step was enabled."""
-        self._mailbox = Mailbox(process, me, world, self.counts)
         self._token: int | None = None
         self.turned: tuple[str, str, Name | None] = ("start", "", None)
         """The event, name and sender (as in `TakenStep`) of the step that last changed leadership."""
@@ -124,6 +124,9 @@ class Replica:
                 writes=world.writes,
             )
             self.lease = LeaseLayer(world.lease, owner)
+        begin_block = self.lease.begin_block if self.lease is not None and self.is_exclusive else None
+        self.assurances = Assurances(world.loop, self.leads_until, begin_block)
+        self._mailbox = Mailbox(process, me, world, self.counts, self.assurances)
 
     # Leadership queries
 
@@ -399,6 +402,7 @@ class Replica:
         self.is_excluded = False
         if self.failure is None:
             self.failure = ClosedError()
+        self.assurances.end_leadership()
         self._token = None
 
     # Steps
@@ -444,6 +448,8 @@ class Replica:
         self.state, self.has_started = after, True
         self.counts.steps[event] += 1
         token = self.process.leader(self.me, self.everyone, after)
+        if token != self._token:
+            self.assurances.end_leadership()
         became_leader = token is not None and token != self._token
         is_unwritten = (became_leader or self.store_count != store_count) and self._world.writes.is_writing
         is_limited = is_unwritten and (became_leader or not self._expiry.is_renewed_only_by_peers())
@@ -512,6 +518,8 @@ class Replica:
 
     def _set_token(self, token: int | None) -> None:
         self._token = token
+        if token is None:
+            self.assurances.end_leadership()
         try:
             self._world.changed()
         finally:
@@ -579,6 +587,7 @@ class Replica:
         self._timers.close()
         self._actions.close()
         self.failure = problem
+        self.assurances.discard_messages()
         try:
             self._set_token(None)
         finally:  # even if the application's callback raises

@@ -16,11 +16,14 @@ from oneleader.runtime.hosting.services.members import DONE, FAILED, REFUSED
 from oneleader.runtime.node.api import Node
 from oneleader.runtime.node.application.errors import NodeFailedError, NotParticipatingError
 from oneleader.runtime.node.leadership.progress import validate_limit
+from oneleader.runtime.replica.assurances import DEFAULT_ASSURANCE_SECONDS
 
 NOT_ENABLED: Final = 3
 NOT_PARTICIPATING: Final = 4
 MIN_INTERVAL_SECONDS: Final = 0.01
 MAX_INTERVAL_SECONDS: Final = 3600
+ASSURED_INTERVALS: Final = 2
+"""The number of intervals for which a line should be valid, so that the next one may be late."""
 SEND_BUFFER_BYTES: Final = 2048
 """A small buffer keeps the kernel from queueing hundreds of old snapshots for a slow reader."""
 
@@ -78,17 +81,17 @@ async def stream_snapshots(node: Node, writer: asyncio.StreamWriter, interval: f
     writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, SEND_BUFFER_BYTES)
     async with contextlib.aclosing(node.feeds[0].watch_async(interval)) as snapshots:
         async for snapshot in snapshots:
-            fields = vars(snapshot) if interval is None else _add_expiry(node, vars(snapshot))
+            fields = vars(snapshot) if interval is None else _add_expiry(node, vars(snapshot), interval)
             writer.write(msgspec.json.encode(convert_to_json(fields)) + b"\n")
             await writer.drain()
 
 
-def _add_expiry(node: Node, snapshot: Mapping[str, object]) -> dict[str, object]:
+def _add_expiry(node: Node, snapshot: Mapping[str, object], interval: float) -> dict[str, object]:
     now = time.time()  # This is read first, so that a pause can only make the expiry earlier.
-    seconds = node.replica.leads_until() - node.loop.time()
     fields = {**snapshot, "seconds_left": None, "expires_at": None}
     if snapshot["token"] is None:
         return fields
+    seconds = node.replica.assurances.give(max(DEFAULT_ASSURANCE_SECONDS, ASSURED_INTERVALS * interval))
     if seconds <= 0 or snapshot["token"] != node.replica.token:  # The node has not noticed the end of a pause yet.
         return fields | {"token": None, "leader": None}
     return fields if math.isinf(seconds) else fields | {"seconds_left": seconds, "expires_at": now + seconds}

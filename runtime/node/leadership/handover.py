@@ -221,9 +221,11 @@ class Handover:
 
     def delay_campaign(self, min_seconds: float = 0.0) -> None:
         """Delay this node's next campaign by at least `min_seconds`, so that other nodes go first."""
-        self._replica.rest(max(min_seconds, CAMPAIGN_DELAY_FACTOR * self.find_longest_timeout()))
+        wait = self._replica.assurances.measure_wait()
+        self._replica.rest(wait + max(min_seconds, CAMPAIGN_DELAY_FACTOR * self.find_longest_timeout()))
         if isinstance(self._transport, CoordinationTransport):
-            self._transport.rest(max(min_seconds, CAMPAIGN_DELAY_FACTOR * min(self._list_timeouts(), default=0.0)))
+            shortest = min(self._list_timeouts(), default=0.0)
+            self._transport.rest(wait + max(min_seconds, CAMPAIGN_DELAY_FACTOR * shortest))
 
     def find_longest_timeout(self) -> float:
         """Return the longest election timeout."""

@@ -24,7 +24,8 @@ class HandoverRefusals:
         """Call this after each change of the replica's leadership."""
         successor, self._replica.successor = self._replica.successor, None
         if successor is not None:
-            self._transport.send_note(successor, msgspec.msgpack.encode(HandoverNote()))
+            note = msgspec.msgpack.encode(HandoverNote())
+            self._replica.assurances.send(lambda: self._transport.send_note(successor, note))
 
     def handle_note(self, sender: Name, note: HandoverNote | RefusalNote) -> None:
         """Follow a hand-over, so that nobody waits for a successor that has refused it."""

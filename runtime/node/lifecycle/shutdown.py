@@ -8,6 +8,7 @@ from contextlib import AbstractAsyncContextManager
 
 from oneleader.runtime.node.leadership.blocks import RunningBlocks
 from oneleader.runtime.node.leadership.handover import Handover
+from oneleader.runtime.replica.assurances import Assurances
 from oneleader.runtime.replica.replica import Replica
 
 SUCCESSOR_WAIT_SECONDS = 0.1
@@ -34,14 +35,29 @@ async def leave_cluster(
             replica.close()
             report_loss()
     finally:
-        if lease is not None:
+        if lease is None:
+            await _wait_out(replica.assurances)
+        else:
             lease.end_session()
             try:
+                await _wait_out(replica.assurances)
                 await blocks.wait_until_ended()
                 if has_successor:
                     await _wait_for_successor(knows_leader)
             finally:
                 lease.close(saves_promise=is_healthy)
+
+
+async def _wait_out(assurances: Assurances) -> None:
+    """Wait for the last assurance even if cancelled, because closing the transport releases a lock at once."""
+    cancellation = None
+    while assurances.is_pending:
+        try:
+            await asyncio.sleep(assurances.measure_wait())
+        except asyncio.CancelledError as error:
+            cancellation = error
+    if cancellation is not None:
+        raise cancellation
 
 
 async def _wait_for_successor(knows_leader: Callable[[], bool]) -> None:

@@ -62,17 +62,24 @@ class LeaderAnnouncer:
             else self.leaders.record_step_down(self._explain_loss())
         )
 
-    def leader(self) -> Leader | None:
-        """Return the current leader, as far as this node knows."""
+    def leader(self, assured_seconds: float | None = None) -> Leader | None:
+        """Return the current leader, as far as this node knows.
+
+        An answer for another process needs `assured_seconds`, which limits the time in it and binds the node to that.
+        """
         known = self.leaders.get_leader()
         if known is None or known.node != str(self._settings.me):
             return known
-        seconds_left = self._replica.leads_until() - self._loop.time()
+        now = time.time()  # This is read first, so that a pause can only make the expiry earlier.
+        if assured_seconds is None:
+            seconds_left = self._replica.leads_until() - self._loop.time()
+        else:
+            seconds_left = self._replica.assurances.give(assured_seconds)
         if seconds_left <= 0:  # the lease has expired, but the event loop has not reported it yet
             return None
         if seconds_left == float("inf"):
             return known
-        return replace(known, until=format_timestamp(time.time() + seconds_left), seconds_left=round(seconds_left, 4))
+        return replace(known, until=format_timestamp(now + seconds_left), seconds_left=round(seconds_left, 4))
 
     def explain_uncertainty(self) -> str | None:
         """Return why there might be a leader that this node cannot know about, or None if there cannot be."""

@@ -55,6 +55,7 @@ class LeaseWorld:
         send: Sends a note to the node with a number, followed by a protocol message unless that is empty.
         birth: Returns the birth of the node's state file.
         send_at_once: Sends a note without waiting for pending writes. By default, `send` is used.
+        assures: Whether a program may still rely on an assurance of an earlier run (see `replica.assurances`).
     """
 
     terms: LeaseTerms | None
@@ -62,6 +63,7 @@ class LeaseWorld:
     send: Callable[[int, bytes, bytes], None]
     birth: Callable[[], int] = int
     send_at_once: Callable[[int, bytes], None] | None = None
+    assures: bool = False
 
 
 @dataclass(frozen=True)
@@ -103,6 +105,7 @@ class LeaseLayer:
             self._grantor = machine.restart(stored.longest, owner.loop.time())
         else:
             self._grantor = machine.resume(stored.longest, stored.holder, stored.seconds_left, owner.loop.time())
+        self._assured_until = owner.loop.time() + self._bound_earlier_assurances()
         self._session: Session | None = None
         self._running_blocks: Counter[SessionId] = Counter()
         self._asks: dict[int, Ask] = {}
@@ -111,6 +114,12 @@ class LeaseLayer:
         self._is_closed = self._has_disk_failed = False
         self._has_granted = False
         """Whether the running promise was made since the node last started or lost its state."""
+
+    def _bound_earlier_assurances(self) -> float:
+        """Return the seconds for which an assurance of an earlier run can last. That run may have had longer timers."""
+        if not self._world.assures or self.terms is None:
+            return 0.0
+        return self.terms.lease if self._stored.longest == self.terms.promise else self._stored.longest
 
     def start(self) -> None:
         """Update the stored promise now, so that the first grant does not wait for the disk."""
@@ -150,6 +159,8 @@ class LeaseLayer:
                 self._grant_waiting()
             case Extension(session):
                 self._grantor = machine.extend(self._grantor, session, self._owner.loop.time())
+            case Inquiry() if self._owner.loop.time() < self._assured_until:
+                self._owner.loop.call_at(self._assured_until + 1e-6, self.handle_note, sender, note)
             case Inquiry(session):
                 is_own = (session.owner, session.birth) == (self._owner.me, self._world.birth())
                 has_ended = machine.may_release(session, self._session, self._running_blocks)
