@@ -12,7 +12,11 @@ import msgspec
 log = logging.getLogger("oneleader")
 
 POLL_INTERVAL_SECONDS = 0.25
-"""The poll interval in seconds."""
+"""The longest poll interval in seconds. A short lease needs `POLLS_PER_LEASE` within the time that is left."""
+POLLS_PER_LEASE = 4
+MIN_POLL_INTERVAL_SECONDS = 0.005
+WANTED_SECONDS = 2
+"""The leadership to ask for, which outlasts one request that times out. A hand-over has to wait this long."""
 REQUEST_TIMEOUT_SECONDS = 1.0
 """The request timeout in seconds."""
 DEFAULT_LEASE_SECONDS = 3.0
@@ -36,9 +40,10 @@ class Leadership:
     def __init__(self, sidecar: str, changed: Callable[[], None]) -> None:
         self.token: int | None = None
         """None if this host is not the leader."""
-        self._url = f"{sidecar}/leader"
+        self._url = f"{sidecar}/leader?seconds={WANTED_SECONDS}"
         self._changed = changed
         self._until = 0.0
+        self._expiry: asyncio.TimerHandle | None = None
         self._asked = -1.0
         self._one_at_a_time = asyncio.Lock()
         self._trouble = ""
@@ -56,10 +61,17 @@ class Leadership:
     async def watch(self) -> None:
         while True:
             await self.fetch_token()
-            await asyncio.sleep(POLL_INTERVAL_SECONDS)
+            share = (self._until - asyncio.get_running_loop().time()) / POLLS_PER_LEASE
+            interval = min(POLL_INTERVAL_SECONDS, max(MIN_POLL_INTERVAL_SECONDS, share))
+            await asyncio.sleep(POLL_INTERVAL_SECONDS if self.token is None else interval)
 
     async def close(self) -> None:
+        self._cancel_expiry()
         await self._pool.aclose()
+
+    def _cancel_expiry(self) -> None:
+        if self._expiry is not None:
+            self._expiry.cancel()
 
     async def _poll(self) -> None:
         clock = asyncio.get_running_loop().time
@@ -86,7 +98,9 @@ class Leadership:
                 self._until = self._asked + (
                     DEFAULT_LEASE_SECONDS if status.seconds_left is None else status.seconds_left
                 )
-                self._set_token(status.token)
+                self._cancel_expiry()  # A timer is needed, because the next request may hang beyond the expiry.
+                self._expiry = asyncio.get_running_loop().call_at(self._until, self._set_token, None)
+                self._set_token(status.token if clock() < self._until else None)
             else:
                 self._set_token(None)
 

@@ -9,6 +9,7 @@ import httpcore
 import pytest
 
 from oneleader.addons.fence.leadership import Leadership
+from tests.support.idle_clock import run_on_idle_clock
 
 
 class Answers:
@@ -18,7 +19,7 @@ class Answers:
         self.answers = list(answers)
 
     async def request(self, method: str, url: str) -> SimpleNamespace:
-        assert (method, url) == ("GET", "http://127.0.0.1:8101/leader")
+        assert (method, url) == ("GET", "http://127.0.0.1:8101/leader?seconds=2")
         answer = self.answers.pop(0)
         await asyncio.sleep(0)
         if isinstance(answer, Exception):
@@ -50,7 +51,21 @@ def test_token_follows_sidecar_response() -> None:
     "trouble", [httpcore.ConnectError(), httpcore.ReadError(), httpcore.RemoteProtocolError(), TimeoutError(), b"ok\n"]
 )
 def test_token_stays_valid_until_expiry_when_sidecar_fails(trouble: bytes | Exception) -> None:
-    assert list_tokens(LEADS % b"60", trouble, LEADS % b"0", trouble) == [41, 41, 41, None]
+    assert list_tokens(LEADS % b"60", trouble, LEADS % b"0", trouble) == [41, 41, None, None]
+
+
+def test_token_expires_without_another_response():
+    async def main():
+        changed = asyncio.Event()
+        leadership = Leadership("http://127.0.0.1:8101", changed.set)
+        await leadership.close()
+        leadership._pool = Answers(LEADS % b"0.05")
+        assert await leadership.fetch_token() == 41
+        changed.clear()
+        await asyncio.wait_for(changed.wait(), 5)
+        assert leadership.token is None
+
+    run_on_idle_clock(main())
 
 
 def test_token_is_dropped_when_sidecar_exits() -> None:
