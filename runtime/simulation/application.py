@@ -42,6 +42,8 @@ class BlockLog:
     now: Callable[[], float]
     is_paused: Callable[[Name], bool]
     blocks: list[Block] = field(default_factory=list)
+    assured_until: dict[Name, float] = field(default_factory=dict)
+    """Until when the program beside each process acts. Neither a pause nor the death of its node stops it."""
     _running: dict[Name, Block] = field(default_factory=dict)
 
     def start(self, name: Name, token: int) -> Block:
@@ -50,11 +52,22 @@ class BlockLog:
         for other in self._running.values():
             if not other.was_delayed and not self.is_paused(other.name):
                 raise OverlapError(f"{start}, while that of {other.name} with token {other.token} was still running")
+        self._check_assurances(name, start)
         if self.blocks and token < (last := self.blocks[-1]).token:
             raise OverlapError(f"{start}, after {last.name} had started one with token {last.token}")
         self._running[name] = block = Block(name, token, self.now())
         self.blocks.append(block)
         return block
+
+    def record_assurance(self, name: Name, seconds: float) -> None:
+        """Record that the program beside `name` acts for `seconds` from now, or raise `OverlapError`."""
+        self._check_assurances(name, f"{name} told its program that it leads at {self.now():.6f} s")
+        self.assured_until[name] = max(self.assured_until.get(name, 0.0), self.now() + seconds)
+
+    def _check_assurances(self, name: Name, event: str) -> None:
+        for other, until in self.assured_until.items():
+            if other != name and self.now() < until - TOLERANCE_SECONDS:
+                raise OverlapError(f"{event}, but {other} had told its program that it leads until {until:.6f} s")
 
     def end(self, name: Name) -> None:
         """Record the end of the block of `name`, if it has one."""

@@ -25,6 +25,7 @@ from oneleader.runtime.simulation.guard import Guard, has_state
 from oneleader.runtime.simulation.inputs import SimulatedInputs
 from oneleader.runtime.simulation.loop import VirtualLoop
 from oneleader.runtime.simulation.operator import Operator
+from oneleader.runtime.simulation.sidecar import SidecarClient
 from oneleader.runtime.simulation.world import Disk, Link, Network, ProcessLoop
 from oneleader.runtime.transport import NOTE
 
@@ -54,6 +55,8 @@ class LeaseSettings:
     drift: float = DEFAULT_CLOCK_DRIFT
     runs_blocks: bool = False
     """Whether each leader runs a leadership block, so that an overlap raises `OverlapError`."""
+    has_sidecars: bool = False
+    """Whether a program asks each leader how long it leads, so that an early successor raises `OverlapError`."""
 
 
 @dataclass
@@ -169,6 +172,8 @@ class Cluster:
                 )
             if member.application is not None:
                 member.application.look()
+            if client is not None:
+                client.ask()
 
         def failed(problem: Exception) -> None:
             if isinstance(problem, Impossible):
@@ -180,7 +185,8 @@ class Cluster:
         if self.lease is not None and process.confirmation is not None:
             seconds = process.timers[process.confirmation.within].shortest
             terms = LeaseTerms(seconds, self.lease.cleanup, self.lease.drift)
-            lease = LeaseWorld(terms, member.disk, send_note, (lambda: 0) if guard is None else guard.parts.get_birth)
+            get_birth = (lambda: 0) if guard is None else guard.parts.get_birth
+            lease = LeaseWorld(terms, member.disk, send_note, get_birth, assures=self.lease.has_sidecars)
         world = World(
             member.loop,
             Random(f"{self.seed} {name} {member.starts}"),
@@ -195,6 +201,10 @@ class Cluster:
             actions=tuple(action for action in self.actions if action in process.actions),
         )
         replica = member.replica = Replica(process, name.number, everyone, world)
+        client = None
+        if self.lease is not None and self.lease.has_sidecars and process.confirmation is not None:
+            random = Random(f"sidecar {self.seed} {name} {member.starts}")
+            client = SidecarClient(name, replica, member.loop, random, self.block_log)
         if self.lease is not None and self.lease.runs_blocks and process.confirmation is not None:
             random = Random(f"blocks {self.seed} {name} {member.starts}")
             member.application = Application(name, replica, member.loop, random, self.lease.cleanup, self.block_log)

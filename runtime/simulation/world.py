@@ -181,6 +181,10 @@ class ProcessLoop:
         self._waiting: list[Callable[[], object]] | None = None
         self._due: list[ScheduledCall] = []
 
+    @property
+    def rate(self) -> float:
+        return self._rate
+
     def time(self) -> float:
         return self._loop.time() * self._rate
 

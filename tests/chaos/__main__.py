@@ -3,10 +3,10 @@ did is looked at.
 
     python -m tests.chaos [--seconds 3600] [--nodes 3] [--seed N] [--network namespaces|proxy] [--folder FOLDER]
 
-No two leadership blocks overlap, except during a pause; every token was led with by one node; every write behind the
-fence is in the order of tokens; every trace is a behaviour of the model; no node ended by itself, but for those whose
-disk failed; and in the end somebody leads. Ctrl-C ends a run early, and what happened until then is
-looked at.
+No two leadership blocks overlap, except during a pause; none starts before a time that a sidecar has given out; every
+token was led with by one node; every write behind the fence is in the order of tokens; every trace is a behaviour of
+the model; no node ended by itself, but for those whose disk failed; and in the end somebody leads. Ctrl-C ends a run
+early, and what happened until then is looked at.
 """
 
 from __future__ import annotations

@@ -33,6 +33,7 @@ from oneleader.runtime.persistence.storage import StorageError, StorageInUseErro
 from oneleader.runtime.protocol.process import Process
 from oneleader.runtime.replica.replica import TakenStep
 from oneleader.runtime.replica.trace import header_of, line_of, record_trace
+from tests.chaos.sidecar import ask_sidecar
 from tests.support.steady_inputs import INPUT, report_steadily
 
 PERIOD = 0.01
@@ -180,16 +181,17 @@ async def main(
     logging.basicConfig(level=logging.WARNING, format="%(asctime)s %(message)s")
     logging.getLogger("oneleader").setLevel(logging.INFO)
     logging.getLogger("oneleader.runtime").setLevel(logging.WARNING)
-    settings = settings_of(read_config(config), {"node": process})
+    settings = settings_of(msgspec.structs.replace(read_config(config), http="127.0.0.1:0"), {"node": process})
     trace = settings.config.trace
     record = record_trace(Path(trace), settings, process) if trace is not None else piped(settings, process)
     node: Node | None = None
     threading.Thread(target=report_stalls, daemon=True).start()
     try:
         with contextlib.closing(open_database(writes)) as connection:
-            async with open_node(settings, process, record) as node:
+            async with open_node(settings, process, record, has_services=True) as node:
                 work = [report_readiness(node), transfer_at_random(node), *([] if beside is None else [beside(node)])]
                 work += [report_steadily(node, pause_seconds=4 * PERIOD)] if INPUT in process.inputs else []
+                work.append(ask_sidecar(node, report))
                 more = [asyncio.create_task(coroutine) for coroutine in (*work, follow_addresses(node, config))]
                 try:
                     await serve(node, connection)

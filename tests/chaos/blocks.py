@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
-EVENT = re.compile(r"^(entered|exited|stalled|paused|resumed|killed) ([0-9.]+)(?: ([0-9.]+))?$", re.MULTILINE)
+EVENT = re.compile(r"^(assured|entered|exited|stalled|paused|resumed|killed) ([0-9.]+)(?: ([0-9.]+))?$", re.MULTILINE)
 PAUSE_REACH_SECONDS = 0.1
 """For how long after a pause a block may still be running because of it."""
 
@@ -28,6 +28,8 @@ class History:
 
     blocks: list[Block] = field(default_factory=list)
     pauses: dict[str, list[tuple[float, float]]] = field(default_factory=dict)
+    assurances: dict[tuple[str, int], float] = field(default_factory=dict)
+    """Until when each node has told a program that it leads with a token."""
 
     def add_log(self, node: str, text: str) -> None:
         events = sorted((float(at), event, float(number or 0)) for event, at, number in EVENT.findall(text))
@@ -37,6 +39,8 @@ class History:
         for at, event, number in events:
             if event == "entered":
                 self.blocks.append(running := Block(node, int(number), at))
+            elif event == "assured":
+                self.assurances[node, int(number)] = at
             elif event == "stalled":
                 pauses.append((at - number, at))
             elif event == "paused":
@@ -69,6 +73,9 @@ def judge_blocks(history: History) -> tuple[int, list[str]]:
                 explained += 1
             else:
                 problems.append(f"{start}, but {other.node} ran with token {other.token} until {other.end:.3f}")
+        for (node, token), until in history.assurances.items():
+            if token < block.token and block.start < until and node != block.node:
+                problems.append(f"{start}, but {node} had told its program that it leads until {until:.3f}")
         if block.token < highest:
             problems.append(f"{start}, after a block with token {highest}")
         running, highest = [*running, block], max(highest, block.token)

@@ -77,6 +77,7 @@ def test_chaos_run_has_no_split_brain(tmp_path: Path, seed: int) -> None:
     assert found.problems == []
     assert found.tokens > 0
     assert found.blocks > 0
+    assert any(b"\nassured " in log.read_bytes() for log in tmp_path.glob("*.log"))
 
 
 def test_no_mishap_of_the_whole_cluster_lowers_a_token(tmp_path: Path) -> None:
@@ -97,6 +98,8 @@ def test_no_mishap_of_the_whole_cluster_lowers_a_token(tmp_path: Path) -> None:
         ("entered 1.0 1\npaused 2.5\nkilled 4.0", 1, 0),
         ("entered 1.0 1\nstalled 3.5 1.0\nexited 3.55", 1, 0),
         ("entered 1.0 1\nstalled 3.01 0.04\nexited 4.0", 0, 1),
+        ("entered 1.0 1\nkilled 2.0\nassured 2.9 1", 0, 0),
+        ("entered 1.0 1\npaused 2.0\nassured 3.1 1\nkilled 2.5", 0, 1),
         ("entered 1.0 3\nexited 2.0", 0, 1),
     ],
 )

@@ -19,7 +19,7 @@ from tests.support.commands import run_cli
 pytestmark = pytest.mark.slow
 
 NAMES = [Name("node", number) for number in range(7)]
-LEASE = LeaseSettings(runs_blocks=True)
+LEASE = LeaseSettings(runs_blocks=True, has_sidecars=True)
 ADD = "lead_with(members + {n})"
 
 

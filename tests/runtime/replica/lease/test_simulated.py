@@ -6,6 +6,7 @@ from oneleader.generated.production.node import PROCESS as PRODUCTION
 from oneleader.generated.raft.node import PROCESS as RAFT
 from oneleader.runtime.configuration.lease_terms import LeaseTerms
 from oneleader.runtime.protocol.process import Name
+from oneleader.runtime.replica.assurances import Assurances
 from oneleader.runtime.replica.lease.layer import LeaseLayer
 from oneleader.runtime.replica.replica import Replica
 from oneleader.runtime.simulation.application import OverlapError
@@ -21,14 +22,14 @@ DRIFT = 0.2
 SECONDS = 20.0
 
 
-def simulate(process, seed):
+def simulate(process, seed, *, has_sidecars=False):
     cluster = cluster_of(
         {"node": process},
         {"node": 3},
         seed,
         Link(0.001, 0.02, loss=0.02, duplication=0.02, late=0.02),
         rates=lambda random: 1 + random.choice((-DRIFT, DRIFT)),
-        lease=LeaseSettings(0.1, DRIFT, runs_blocks=True),
+        lease=LeaseSettings(0.1, DRIFT, runs_blocks=True, has_sidecars=has_sidecars),
     )
     transfers = [(name, "transfer", (to.number,)) for name in NAMES for to in NAMES if "transfer" in process.inputs]
     events = generate_faults(seed, NAMES, SECONDS, 0.5, FAULTS, 0.5) + generate_requests(seed, transfers, SECONDS, 0.3)
@@ -36,8 +37,9 @@ def simulate(process, seed):
 
 
 @pytest.mark.parametrize("process", [PRODUCTION, RAFT], ids=["production", "raft"])
-def test_blocks_never_overlap(process):
-    runs = [simulate(process, seed) for seed in range(12)]
+@pytest.mark.parametrize("has_sidecars", [False, True])
+def test_blocks_never_overlap(process, has_sidecars):
+    runs = [simulate(process, seed, has_sidecars=has_sidecars) for seed in range(12)]
     assert [problem for problem, _ in runs if problem is not None] == []
     assert sum(len(blocks) for _, blocks in runs) > 50
 
@@ -52,6 +54,30 @@ BUGS = {
 def test_simulator_finds_the_overlap_that_a_bug_allows(bug, monkeypatch):
     monkeypatch.setattr(*BUGS[bug])
     assert any(isinstance(simulate(PRODUCTION, seed)[0], OverlapError) for seed in range(300))
+
+
+def test_simulator_finds_an_assurance_that_does_not_bind(monkeypatch):
+    monkeypatch.setattr(Assurances, "measure_wait", lambda self: 0.0)
+    assert any(isinstance(simulate(PRODUCTION, seed, has_sidecars=True)[0], OverlapError) for seed in range(300))
+
+
+def restart_leader(seed):
+    """Restart the leader at once, and return whether a node leads again before the old grants have run out."""
+    lease = LeaseSettings(cleanup=5.0, has_sidecars=True)
+    cluster = cluster_of({"node": PRODUCTION}, {"node": 3}, seed, lease=lease)
+    assert cluster.run(20.0, cluster.confirmed_leaders)
+    cluster.run(1.0)
+    (leader,) = cluster.confirmed_leaders()
+    cluster.kill(leader, seen=True)
+    cluster.start(leader)
+    return cluster.run(1.0, cluster.confirmed_leaders)
+
+
+def test_restarted_leader_keeps_the_assurances_of_its_earlier_run(monkeypatch):
+    assert all(map(restart_leader, range(10)))
+    monkeypatch.setattr(LeaseLayer, "_bound_earlier_assurances", lambda self: 0.0)
+    with pytest.raises(OverlapError):
+        all(map(restart_leader, range(10)))
 
 
 def measure_failover(seed, lease, *, is_killed):
