@@ -23,6 +23,8 @@ from tests.support.idle_clock import run_on_idle_clock
 pytestmark = pytest.mark.slow
 
 SECONDS = 0.25
+LONG_REST_SECONDS = 60
+"""Keeps the old leader from winning the race for its own succession."""
 
 
 def list_settings(kind, folder, ports):
@@ -78,6 +80,7 @@ async def fail_disk(node, stack):
 
 async def resign(node, _):
     node.resign()
+    node.handover.delay_campaign(LONG_REST_SECONDS)
 
 
 async def withdraw(node, _):
@@ -87,6 +90,7 @@ async def withdraw(node, _):
 async def call_input(node, _):
     while not (node.ask("give_up") if "give_up" in node.replica.process.inputs else await node.transfer()):
         await asyncio.sleep(0.002)
+    node.handover.delay_campaign(LONG_REST_SECONDS)
 
 
 async def shut_down(_, stack):
