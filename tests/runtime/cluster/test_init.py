@@ -108,8 +108,8 @@ def test_terms_of_a_cluster_that_grants_locks_count_seconds(follow, monkeypatch)
             await hosts.start(*names)
             assert await hosts.run("init", "node1") == 0
             await hosts.settle()
-        first, second = hosts.list_tokens()
-        assert first + 80_000 < second < MAX_TERM
+        first, *_, last = hosts.list_tokens()  # Stopping the leader hands over to another node.
+        assert first + 80_000 < last < MAX_TERM
 
     follow(procedure)
 
