@@ -73,8 +73,10 @@ def test_healthy_quorum_keeps_its_leader_until_the_favourite_returns():
 @pytest.mark.parametrize("heartbeat", ["120 ms", "130 ms"])
 def test_withdrawn_peer_is_ignored_with_the_longest_heartbeat_that_compare_recommends(heartbeat):
     async def scenario(scene):
+        # After each election timeout, the leader has no one to hand over to until its next heartbeat is answered.
+        await scene.cluster.wait_until(lambda: len(scene.node("node1").replica.state.backers) == 3)
         scene.withdraw("node1")
-        assert await scene.watch(7) in (["node2"], ["node3"])
+        assert await scene.watch(7) == ["node2"]
 
     run_scene(EAGER, scenario, {**FAVOURITE, "timers": {"heartbeat": heartbeat}})
 
