@@ -161,8 +161,12 @@ class Dialler:
             return connection
         if outcome.reason is Reason.TIMEOUT and not connection.made:
             raise TimeoutError(outcome.detail)
+        previous = self._link.refusal
         self._link.trouble, self._link.refusal = describe_refusal(outcome), outcome
-        self._meeting.refused(self._peer, str(self.address), outcome)
+        if outcome.reason is Reason.GONE and (previous is None or previous.reason is not Reason.GONE):
+            self._meeting.stats.failed_dials += 1  # A peer that is exiting hangs up too, but only once.
+        else:
+            self._meeting.refused(self._peer, str(self.address), outcome)
         return None
 
 

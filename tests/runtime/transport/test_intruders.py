@@ -95,7 +95,7 @@ def test_stalled_handshake_times_out(said: bytes) -> None:
     disturb(SOON, how)
 
 
-def test_disconnect_during_handshake_is_counted() -> None:
+def test_disconnect_during_handshake_is_counted_but_not_logged(caplog: pytest.LogCaptureFixture) -> None:
     async def how(one: Node, connect: Callable[[], Awaitable[Streams]]) -> None:
         for said in (b"", HELLO[:10], HELLO):
             _, writer = await connect()
@@ -104,6 +104,7 @@ def test_disconnect_during_handshake_is_counted() -> None:
         await eventually_async(lambda: one.transport.stats.refused["gone"] == 3)
 
     disturb(LATE, how)
+    assert "handshake_refused" not in caplog.text
 
 
 def test_incomplete_frame_times_out() -> None:

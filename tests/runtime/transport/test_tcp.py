@@ -168,8 +168,29 @@ def test_mismatched_node_is_rejected_on_both_sides(
     with caplog.at_level(logging.WARNING):
         run(scene, ONE, TWO)
     logged = {(record.__dict__["by"], record.__dict__["reason"]) for record in caplog.records}
-    # A node that was dialled again just when the scene ended is hung up on.
-    assert logged - {("this node", "gone")} == {("peer", reason), ("this node", reason)}
+    assert logged == {("peer", reason), ("this node", reason)}
+
+
+@pytest.mark.parametrize(("calls", "logged"), [(1, []), (2, ["gone"])])
+def test_only_a_peer_that_hangs_up_again_is_logged(
+    calls: int, logged: list[str], caplog: pytest.LogCaptureFixture
+) -> None:
+    async def scene(addresses: Addresses) -> None:
+        answered = []
+
+        def hang_up(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+            answered.append(writer)
+            if len(answered) == calls:
+                server.close()
+            writer.close()
+
+        server = await asyncio.start_server(hang_up, *addresses[TWO])
+        async with server, started(member(ONE, addresses)) as one:
+            await eventually_async(lambda: "cannot connect" in (one.transport.trouble(TWO) or ""))
+
+    with caplog.at_level(logging.WARNING):
+        run(scene, ONE, TWO)
+    assert [record.__dict__["reason"] for record in caplog.records] == logged
 
 
 def test_wrong_node_at_peer_address_is_rejected() -> None:
