@@ -340,6 +340,8 @@ class Replica:
 
     def resume(self, durable: Mapping[str, Any]) -> None:
         """Store new values of durable variables, and restart from them."""
+        if not self.is_suspended:
+            self._stop_timers()
         self.is_suspended, self.resumed_at = False, self._restarts + 1
         self._start_from(msgspec.structs.replace(self.state, **durable))
 

@@ -8,6 +8,7 @@ import pytest
 from oneleader.generated.production.node import PROCESS
 from oneleader.runtime.cluster import admission, resumption
 from oneleader.runtime.cluster.rejoin import bootstrap, rejoiner
+from oneleader.runtime.protocol.notes import Report
 from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.simulation.cluster import LeaseSettings, cluster_of
 from oneleader.runtime.simulation.guard import START_TIME, Guard
@@ -168,6 +169,17 @@ def test_all_nodes_reach_one_term_before_their_first_election(seed):
         assert terms.pop() > START_TIME // 1000 + (cluster.loop.time() - 5) * 1e6
         cluster.close()
         cluster.start_all()
+
+
+def test_leader_that_adopts_a_higher_floor_keeps_no_timer_of_its_old_term():
+    cluster = create()
+    token = elect(cluster)
+    (name,) = cluster.confirmed_leaders()
+    member, peer = cluster.members[name], next(other for other in NAMES if other != name)
+    member.guard.parts.handle_note(peer, Report(0, 0, is_empty=False, floor=token + 1000))
+    timeouts = member.replica.counts.timeouts["heartbeat"]
+    cluster.run(0.1)
+    assert (member.replica.state.term, member.replica.counts.timeouts["heartbeat"]) == (token + 1000, timeouts)
 
 
 def test_polling_slows_down_while_a_member_is_missing(monkeypatch):
