@@ -102,7 +102,7 @@ class Wiring:
                 self._send_lease_note,
                 cluster.get_birth,
                 self._send_lease_note_at_once,
-                assures=settings.config.http is not None,  # A watcher sees its connection end with the process.
+                assures=settings.config.http is not None,
             )
         world = World(
             host.clock,

@@ -39,6 +39,8 @@ class StoredPromise(msgspec.Struct, frozen=True, array_like=True):
     seconds_left: float | None = None
     abandoned: tuple[SessionId, ...] = ()
     """The sessions whose blocks outlived the node. A later run cannot see them end, so it never releases them."""
+    assures: bool = False
+    """Whether a program may have received an assurance since the node was last closed."""
 
 
 STORED = msgspec.msgpack.Decoder(StoredPromise)
@@ -55,7 +57,7 @@ class LeaseWorld:
         send: Sends a note to the node with a number, followed by a protocol message unless that is empty.
         birth: Returns the birth of the node's state file.
         send_at_once: Sends a note without waiting for pending writes. By default, `send` is used.
-        assures: Whether a program may still rely on an assurance of an earlier run (see `replica.assurances`).
+        assures: Whether any run may give assurances without a call to `expect_assurances`.
     """
 
     terms: LeaseTerms | None
@@ -117,9 +119,15 @@ class LeaseLayer:
 
     def _bound_earlier_assurances(self) -> float:
         """Return the seconds for which an assurance of an earlier run can last. That run may have had longer timers."""
-        if not self._world.assures or self.terms is None:
+        if not (self._world.assures or self._stored.assures) or self.terms is None:
             return 0.0
         return self.terms.lease if self._stored.longest == self.terms.promise else self._stored.longest
+
+    def expect_assurances(self) -> bool:
+        """Make a run after a crash wait out this run's assurances. Return whether that needs a write."""
+        if self._world.assures or self._stored.assures or self.terms is None or self._is_closed:
+            return False
+        return self._store(replace(self._stored, assures=True))
 
     def start(self) -> None:
         """Update the stored promise now, so that the first grant does not wait for the disk."""
@@ -315,7 +323,7 @@ class LeaseLayer:
 
     def _commit(self, grantor: Grantor) -> bool:
         """Store the bound of a state, and adopt the state. Return False if the disk has failed."""
-        if not self._store(StoredPromise(grantor.longest, abandoned=self._stored.abandoned)):
+        if not self._store(replace(self._stored, longest=grantor.longest, holder=None, seconds_left=None)):
             return False
         self._grantor = grantor
         return True

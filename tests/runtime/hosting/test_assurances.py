@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import json
+from dataclasses import replace
 
 import pytest
 
@@ -16,6 +17,8 @@ from oneleader.runtime.hosting.services.control_socket import connect_to_node
 from oneleader.runtime.node.api import open_node
 from oneleader.runtime.node.leadership.withdrawal import Cause
 from oneleader.runtime.persistence.storage import StorageError
+from oneleader.runtime.protocol.notes import Inquiry
+from oneleader.runtime.replica.lease.layer import LeaseLayer
 from tests.runtime.hosting.http_support import ANYWHERE, ask, said
 from tests.support.founding import found
 from tests.support.idle_clock import run_on_idle_clock
@@ -141,5 +144,26 @@ def test_successor_waits_for_the_time_in_a_watched_line(tmp_path, ports):
                 await leader.transfer()
                 await find_leader(others)
                 assert leader.loop.time() >= asked_at + seconds
+
+    run_on_idle_clock(run())
+
+
+@pytest.mark.parametrize("is_watched", [False, True])
+def test_restart_after_a_crash_releases_the_grants_at_once_only_if_nobody_watched(is_watched, tmp_path, ports):
+    async def run():
+        state = tmp_path / "watched"
+        async with open_nodes("grants", tmp_path, ports) as (leader, _, _), serve_control(leader, state):
+            reader, writer = await asyncio.open_unix_connection(sock=connect_to_node(state))
+            with contextlib.closing(writer):
+                writer.write(b'{"watch": true, "interval": 1000}\n' if is_watched else b'{"watch": true}\n')
+                seconds = json.loads(await reader.readline()).get("seconds_left", 0)
+            # A second lease layer on the same disk is what a process finds if it starts right after a crash.
+            lease, released, due = leader.replica.lease, [], leader.loop.time() + seconds
+            world = replace(lease._world, send_at_once=lambda *_: released.append(leader.loop.time()))
+            LeaseLayer(world, lease._owner).handle_note(leader.settings.peers[0].number, Inquiry(lease._session.id))
+            assert bool(released) != is_watched
+            while not released:
+                await asyncio.sleep(0.01)
+            assert released[0] >= due
 
     run_on_idle_clock(run())
