@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import os
 from functools import partial
+from importlib import import_module
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -136,6 +137,7 @@ def test_comparison_and_simulation_are_of_the_configured_cluster(monkeypatch: py
     monkeypatch.setattr("oneleader.api.comparing.tabulate_comparison", Mock())
     monkeypatch.setattr("oneleader.api.comparing.advise_on_timers", Mock(return_value=None))
     monkeypatch.setattr("oneleader.api.comparing.merge_comparisons", lambda *_: Comparison(protocol, Mock(), (), 0.0))
+    import_module("oneleader.cli.nodes.simulate")  # If the report imported it first, it would keep the mock.
     monkeypatch.setattr("oneleader.tools.simulate.campaign.run_campaign", simulate := Mock())
     protocol = api.load("priority")
     given = {"priority": {"node1": 2, "node2": 1, "node3": 1, "node4": 1}}
