@@ -12,6 +12,10 @@ from oneleader.spec.source import Source
 
 PROTOCOLS, BROKEN = "protocols", "broken"
 """The directories of the correct specs and of the deliberately broken ones, each of which shows a common mistake."""
+PROVED = ("lease", "prevote", "priority", "production", "production_register", "raft")
+"""The specs that users deploy unedited. Each is safe for any number of processes that restart and lose messages."""
+PROVED_IN_PART = ("production_members",)
+"""Those of which only the standard properties are proved for any number."""
 DESCRIPTION = re.compile(r'^protocol \w+\n\s*"(.*)"$', re.MULTILINE)
 
 
@@ -40,6 +44,11 @@ def is_correct_built_in(name: str, text: str) -> bool:
     """Return whether a spec is an unedited built-in one that is not deliberately broken."""
     path = list_builtin_specs(PROTOCOLS).get(name)
     return path is not None and path.read_text(encoding="utf-8") == text
+
+
+def is_proved_built_in(name: str, text: str) -> bool:
+    """Return whether a spec is an unedited built-in one whose proof for any number of processes the tests repeat."""
+    return name in PROVED and is_correct_built_in(name, text)
 
 
 def read_description(path: Path) -> str:

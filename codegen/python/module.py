@@ -293,8 +293,23 @@ def build_process_module(
         if protocol.leader and protocol.leader.kind == kind.name
         else (),
         term=support.term and attribute_name(support.term),
+        scope=tuple(f"{name}={_format_literal(value)}" for name, value in support.scope.items() if value),
         support=support,
     )
+
+
+def _format_literal(value: object) -> str:
+    match value:
+        case str():
+            return json.dumps(value)
+        case tuple([only]):
+            return f"({_format_literal(only)},)"
+        case tuple():
+            return f"({', '.join(map(_format_literal, value))})"
+        case dict():
+            return f"{{{', '.join(f'{_format_literal(key)}: {_format_literal(item)}' for key, item in value.items())}}}"
+        case _:
+            return repr(value)
 
 
 def _inline_calls_on_others(protocol: Protocol) -> Protocol:

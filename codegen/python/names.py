@@ -15,7 +15,7 @@ OWN = frozenset(
     """now me everyone state msgspec annotations Literal TypeAlias Now State Step Turn
     Timer Everyone Process Confirmation Given Impossible Message KINDS MESSAGES PROTOCOL SPEC_NAMES SPEC_SHA256 PROCESS
     natural optional_natural optional_within replaced within initial restarted start receive timeout leader
-    is_quorum PREDECESSORS Rejoining given_to meets_assumption""".split()  # noqa: SIM905
+    is_quorum PackageScope PREDECESSORS Rejoining given_to meets_assumption""".split()  # noqa: SIM905
 )
 """The names that generated modules define or import."""
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import field
 
 from oneleader.codegen.python.functions import Function
 from oneleader.spec.immutable import immutable
@@ -73,6 +74,7 @@ class RuntimeSupport:
         raised: The term and its copies, if a node may skip terms although no variable is proved to hold its vote.
         shifts_terms: Whether the election is the same from any first term, if only the term and its copies are raised.
         orders_terms: Whether other variables hold terms too, but terms are only compared and have constants added.
+        scope: The fields of the runtime's `PackageScope`, or none if the package is not for deployment.
     """
 
     unmet: str = "the spec meets the obligations of leader leases"
@@ -85,6 +87,7 @@ class RuntimeSupport:
     raised: tuple[str, ...] = ()
     shifts_terms: bool = False
     orders_terms: bool = False
+    scope: Mapping[str, object] = field(default_factory=dict, hash=False)
 
 
 UNCHECKED = RuntimeSupport()
@@ -182,4 +185,6 @@ class KindModule:
     raised: tuple[str, ...]
     term: str
     """The attribute for `RuntimeSupport.term`, or an empty string."""
+    scope: tuple[str, ...]
+    """The source of each argument of `PackageScope`."""
     support: RuntimeSupport

@@ -16,6 +16,7 @@ from __future__ import annotations
 import msgspec
 
 from oneleader.runtime.protocol.process import Everyone, Process, Timer
+from oneleader.runtime.protocol.scope import PackageScope
 from oneleader.runtime.protocol.steps import Step, Turn, within
 
 from .messages import (
@@ -357,6 +358,7 @@ PROCESS: Process[State, Message] = Process(
         "deadline",
     ),
     restarts=True,
+    scope=PackageScope(spec="lease.elect", sized="client", proved=((None, 1, 1),)),
     inputs={
         "give_up": give_up,
         "save": save,

@@ -16,6 +16,7 @@ from __future__ import annotations
 import msgspec
 
 from oneleader.runtime.protocol.process import Everyone, Process, Timer
+from oneleader.runtime.protocol.scope import PackageScope
 from oneleader.runtime.protocol.steps import Step, Turn
 
 from .messages import (
@@ -241,4 +242,5 @@ PROCESS: Process[State, Message] = Process(
     leader=leader,
     timed=True,
     checked_timers=("lease",),
+    scope=PackageScope(spec="lease.elect", sized="client", proved=((None, 1, 1),)),
 )

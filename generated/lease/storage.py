@@ -16,6 +16,7 @@ from __future__ import annotations
 import msgspec
 
 from oneleader.runtime.protocol.process import Everyone, Process
+from oneleader.runtime.protocol.scope import PackageScope
 from oneleader.runtime.protocol.steps import Step, Turn
 
 from .messages import KINDS, MESSAGES, PROTOCOL, SPEC_NAMES, SPEC_SHA256, Message, Write
@@ -132,4 +133,5 @@ PROCESS: Process[State, Message] = Process(
     timeout=timeout,
     leader=leader,
     timed=True,
+    scope=PackageScope(spec="lease.elect", sized="client", proved=((None, 1, 1),)),
 )

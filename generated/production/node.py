@@ -17,6 +17,7 @@ from __future__ import annotations
 import msgspec
 
 from oneleader.runtime.protocol.process import Confirmation, Everyone, Process, Rejoining, Timer
+from oneleader.runtime.protocol.scope import PackageScope
 from oneleader.runtime.protocol.steps import Step, Turn
 
 from .messages import (
@@ -473,6 +474,7 @@ PROCESS: Process[State, Message] = Process(
     rejoining=Rejoining(term="term", vote="voted_for"),
     shifts_terms=True,
     restarts=True,
+    scope=PackageScope(spec="production.elect", sized="node", proved=((None,),)),
     arguments={
         "transfer": (("node",),),
     },

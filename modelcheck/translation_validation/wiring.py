@@ -152,6 +152,11 @@ def _describe_runtime_support(
                 if len(list_arguments(call, *required)) == len(required):
                     arguments = [*list_arguments(call, "term", "vote", "largest_size"), *_list_variables(call, stored)]
                     yield entry, f"Rejoining({', '.join(arguments)})"
+            case ast.keyword("scope", ast.Call(ast.Name("PackageScope"), [], fields) as call):
+                # The scope only keeps a node from starting, so any literals will do.
+                nodes = (node for field in fields for node in ast.walk(field.value))
+                if all(isinstance(node, ast.Constant | ast.Tuple | ast.Dict | ast.Load) for node in nodes):
+                    yield "scope", ast.unparse(call)
             case ast.keyword("shifts_terms" | "orders_terms" as entry):
                 yield entry, "True"
             case _:
@@ -382,6 +387,7 @@ def _check_constant(constants: Mapping[str, ast.expr], name: str, expected: str)
 
 RUNTIME = {
     "protocol.process": ("Confirmation", "Everyone", "Given", "Process", "Rejoining", "Timer", "given_to"),
+    "protocol.scope": ("PackageScope",),
     "protocol.steps": (
         "Impossible",
         "Step",

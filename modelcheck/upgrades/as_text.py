@@ -226,13 +226,15 @@ def list_gaps(upgrade: Upgrade) -> Iterator[Fact]:
         short = f"{join_words(partial)} while both specs are running"
         yield Fact(f"not checked, because the specs state it differently: {short}", short)
     stated = {SOMEBODY_CAN_LEAD, *upgrade.left_out, *(item.name for item in upgrade.rolling.mixed.shared)}
+    if (leader := upgrade.rolling.mixed.protocol.leader) is not None and leader.exclusion is not None:
+        stated.add(leader.exclusion)
     if omitted := join_words(sorted(list_shared_names(upgrade.old, upgrade.new) - stated)):
         yield Fact(f"not checked, because the specs state it differently: {omitted}", f"{omitted} (stated differently)")
 
 
 def warn_about_left_out(upgrade: Upgrade) -> Iterator[str]:
     for name in upgrade.left_out:
-        yield f"{name} was not checked during the upgrade, because the old spec violates it on its own"
+        yield f"{name} was not checked during the upgrade, because one of the specs violates it on its own"
 
 
 def list_warnings(upgrade: Upgrade) -> Iterator[str]:

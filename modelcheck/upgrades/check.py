@@ -14,6 +14,7 @@ from functools import cache, partial
 from itertools import groupby
 
 from oneleader.modelcheck.analysis.reductions import REBASED
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
@@ -122,7 +123,7 @@ class Upgrade:
     obstacle: str = ""
     """Why no package can be generated for this upgrade, if that is so."""
     left_out: tuple[str, ...] = ()
-    """The properties of both specs that were not checked, because the old one violates them without an upgrade."""
+    """The properties of both specs that were not checked, because one of them violates them without an upgrade."""
     disjoint_quorums: str = ""
     """A cluster in which a quorum of the old spec and one of the new spec are disjoint, if the user may have it."""
     excluded_quorums: Mapping[Sizes, str] = field(default_factory=dict)
@@ -197,7 +198,7 @@ class _Scenario:
     """A mixed cluster, and the options with which to check it.
 
     The walks take the cluster from `build_walked`, which has the real bounds even if the searches have the lowest.
-    Both rounds of `check_smallest_first` therefore share them.
+    Both rounds of `check_smallest_first` therefore share them. It also has the lost and slow messages of real nodes.
     """
 
     cluster: MixedCluster
@@ -215,11 +216,28 @@ class _Scenario:
         if result.answer is not Answer.HOLDS:
             return result
         walked = self.build_walked()
+        if (found := self._search_real_links(walked)) is not None:
+            explorations = (*verdict.explorations, found)
+            return ScenarioResult(
+                walked, replace(verdict, explorations=explorations, answer=found.answer, reason=found.reason)
+            )
         verdict, untested = walk_sizes(walked, verdict, self.sizes, self.options)
         result = ScenarioResult(walked if verdict.answer is Answer.VIOLATED else cluster, verdict, untested=untested)
         if result.answer is not Answer.HOLDS:
             return result
         return replace(result, tested=tuple(item for item in self.sizes if item not in (*result.checked, *untested)))
+
+    def _search_real_links(self, walked: MixedCluster) -> Exploration | None:
+        """Return a violation that needs a lost or slow message, which the walks of a timed spec rarely find."""
+        own, real = self.cluster.protocol, walked.protocol
+        if (own.network, own.timing) == (real.network, real.timing):
+            return None
+        options = self.options.with_limits(max_states=budgets.REAL_LINKS_STATES)
+        for model in plan_models(real, walked.check, options):
+            search = explore(model, options, asks_liveness=False)
+            if search.answer is Answer.VIOLATED or search.is_interrupted:
+                return search
+        return None
 
 
 @contextmanager
@@ -289,11 +307,18 @@ def check_upgrade(
     while True:
         upgrade = _check_scenarios(old, new, world, options, on_scenario, back=back, freely=freely, stop=stop)
         name = "" if upgrade.violated_scenario is None else get_violated_property(upgrade.violated_scenario)
-        if upgrade.violated_alone is not old or name not in world.claims:
+        # A spec that keeps its leaders apart only within its `delay` runs with `exclusive = false`.
+        alone = upgrade.violated_alone
+        is_slow = alone is not None and _limits_delay(alone) and name == (alone.leader and alone.leader.exclusion)
+        if not (alone is old or is_slow) or name not in world.claims:
             return _compare_quorums(replace(upgrade, left_out=tuple(left_out)), world)
         # The upgrade is not the cause, and may well be meant to fix this.
         left_out.append(name)
-        world = replace(world, claims=world.claims - {name})
+        world = replace(world, claims=world.claims - {name}, may_overlap=world.may_overlap or is_slow)
+
+
+def _limits_delay(spec: Protocol) -> bool:
+    return spec.timing is not None and spec.timing.delay is not None
 
 
 def _compare_quorums(upgrade: Upgrade, world: World) -> Upgrade:
@@ -330,9 +355,10 @@ def _check_scenarios(
         cluster = build_mixed_cluster(first, second, own, mode)
 
         def build_walked() -> MixedCluster:
-            if own.max_bound is None:
+            has_real_links = all(spec.network.loss and not _limits_delay(spec) for spec in (old, new))
+            if own.max_bound is None and has_real_links:
                 return cluster
-            return build_mixed_cluster(first, second, replace(own, max_bound=None), mode)
+            return build_mixed_cluster(first, second, replace(own, max_bound=None, has_real_links=True), mode)
 
         prover = ScheduleProver(assumes_bounds=assumes_bounds, lemmas=cluster.lemmas)
         return _Scenario(cluster, replace(options, recovery_prover=prover), world.sizes, build_walked)

@@ -84,6 +84,10 @@ class World:
     """The most that the bounds of the first check may be. Constants keep theirs, and so all their values."""
     sizes: tuple[Sizes, ...] = ()
     """The clusters that may be upgraded. Random walks test them, whatever the sizes of the searches are."""
+    has_real_links: bool = False
+    """Whether a message may be lost or take any time, whatever the specs assume. An explicit `network` applies."""
+    may_overlap: bool = False
+    """Whether to leave out the standard property of one leader at a time."""
 
 
 @immutable
@@ -356,12 +360,14 @@ def _generate_spec(lineage: SpecChange, names: Names, sides: Sides, world: World
     same = _find_shared_kinds(old, new) if mode is not UpgradeMode.STOPPED else frozenset[str]()
     yield from _generate_declarations(names, sides, mode, same)
     network = world.network
-    yield f"network: {_network(network, network) if network is not None else _network(old.network, new.network)}"
+    own = (replace(spec.network, loss=spec.network.loss or world.has_real_links) for spec in (old, new))
+    yield f"network: {_network(network, network) if network is not None else _network(*own)}"
     allowed = tuple(_intersect_faults(old, new)) if world.faults is None else world.faults
     faults = _add_restarts(allowed, new.kinds, same)
     yield f"faults: {', '.join(map(str, faults)) or 'none'}"
     if old.timing is not None and new.timing is not None:
-        yield f"timed: {_merge_timing(old.timing, new.timing, sides.renaming)}"
+        timing = _merge_timing(old.timing, new.timing, sides.renaming)
+        yield f"timed: {replace(timing, delay=None) if world.has_real_links else timing}"
     several = len(new.kinds) > 1
     for kind in new.kinds:
         kept = _collect_switch_values(lineage, sides, kind.name)
@@ -384,7 +390,9 @@ def _generate_spec(lineage: SpecChange, names: Names, sides: Sides, world: World
         find_local_quorum(old) is None and find_local_quorum(new) is None
     )
     spares = _both_use_quorums(sides) and is_known
-    yield from _generate_properties(names, sides, mode, several, alike=is_alike, spares=spares)
+    yield from _generate_properties(
+        names, sides, mode, several, alike=is_alike, spares=spares, may_overlap=world.may_overlap
+    )
 
 
 def _find_shared_kinds(old: Protocol, new: Protocol) -> frozenset[str]:
@@ -503,7 +511,7 @@ def _group_by_event(
 
 
 def _generate_properties(
-    names: Names, sides: Sides, mode: UpgradeMode, several: bool, *, alike: bool, spares: bool
+    names: Names, sides: Sides, mode: UpgradeMode, several: bool, *, alike: bool, spares: bool, may_overlap: bool
 ) -> Iterator[str]:
     """Yield the leader declaration for both specs, and the property that a leader can be elected.
 
@@ -511,7 +519,7 @@ def _generate_properties(
     """
     old, new = (next(item for item in items if isinstance(item, syntax.LeaderItem)) for items in (sides.old, sides.new))
     at = f" at {new.kind or old.kind}" if several else ""
-    overlap = ", may overlap" if old.may_overlap or new.may_overlap else ""
+    overlap = ", may overlap" if may_overlap or old.may_overlap or new.may_overlap else ""
     old = new if alike else old
     conditions = [format_expression(item.condition) for item in (old, new)]
     tokens = [format_expression(item.token) for item in (old, new)]

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
         MissingDependencyError,
         OneleaderError,
         TranslationError,
+        UndecidedSpecError,
         UnsafeSpecError,
     )
     from oneleader.api.finding import FindResult, find
@@ -59,6 +60,7 @@ __all__ = [
     "Run",
     "SpecError",
     "TranslationError",
+    "UndecidedSpecError",
     "UnsafeSpecError",
     "check",
     "compare",
@@ -83,6 +85,7 @@ _NAMES_BY_MODULE = {
         "MissingDependencyError",
         "OneleaderError",
         "TranslationError",
+        "UndecidedSpecError",
         "UnsafeSpecError",
     ),
     "addons.export.exporting": ("ExportResult", "export"),

@@ -53,6 +53,10 @@ class UnsafeSpecError(OneleaderError):
         self.counterexample = counterexample
 
 
+class UndecidedSpecError(OneleaderError):
+    """`generate` could neither prove nor check the spec, and has written nothing. The command line exits with 3."""
+
+
 class MissingDependencyError(OneleaderError):
     """A solver is not installed. The message names the extra to install. The command line exits with status 3."""
 

@@ -5,10 +5,13 @@ from __future__ import annotations
 import shlex
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 
 from oneleader.api.checking import CheckPlan, CheckResult, run_checks
 from oneleader.api.errors import InputError
+from oneleader.api.real_faults import add_real_faults, has_restart, include_real_faults, list_services
 from oneleader.api.results import Counterexample
+from oneleader.api.safe_sizes import Cluster, list_safe_clusters
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.outcome import raise_if_interrupted
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
@@ -22,17 +25,17 @@ from oneleader.modelcheck.render.layout import join_words
 from oneleader.modelcheck.render.next_steps import format_size_assumption
 from oneleader.modelcheck.render.vacuity import describe_unreached
 from oneleader.modelcheck.render.violation import format_violation
-from oneleader.modelcheck.search.models import list_configurations, list_sizes
-from oneleader.modelcheck.search.options import Options, build_default_options
+from oneleader.modelcheck.search.models import list_sizes
+from oneleader.modelcheck.search.options import build_default_options
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
 from oneleader.modelcheck.search.random_runs.walks import find_walk_violation
 from oneleader.modelcheck.search.table import Table
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.spec.builtin import is_correct_built_in
+from oneleader.spec.builtin import is_correct_built_in, is_proved_built_in
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Check, Fault, FaultKind, Protocol
+from oneleader.spec.protocol import Check, FaultKind, Protocol
 from oneleader.spec.shell import quote_path
 
 
@@ -43,9 +46,13 @@ class Vetting:
     Attributes:
         table: The evidence. Only a violation counts, because the searches are brief.
         problem: The violation, the command that shows it and any way to exclude it, or an empty string.
-        warnings: What has not been decided, and the conditions on inputs that runs with realistic timing have found.
+        warnings: The tests that could not run, and the conditions on inputs that runs with realistic timing have found.
         is_safe: Whether the safety properties hold in the spec's first check.
         is_cut_short: Whether the checks have ended without an answer.
+        real: The spec that was checked, with any added faults.
+        services: The process types that were not restarted, because the spec takes them for an outside service.
+        tried: The clusters that were searched.
+        safe: Those in which all safety properties hold.
     """
 
     table: Table
@@ -54,19 +61,30 @@ class Vetting:
     warnings: tuple[str, ...] = ()
     is_safe: bool = False
     is_cut_short: bool = False
+    real: Protocol | None = None
+    services: tuple[str, ...] = ()
+    tried: frozenset[Cluster] = frozenset()
+    safe: frozenset[Cluster] = frozenset()
+
+
+def list_checks(protocol: Protocol) -> tuple[Check, ...]:
+    return protocol.checks or (derive_check(protocol),)
 
 
 def vet(
     protocol: Protocol,
     spec: str,
     run: RunContext,
-    deployed: Sequence[tuple[int, ...]] = (),
+    deployed: Sequence[Cluster] = (),
     *,
     is_quick: bool = False,
     adds_faults: bool = True,
     memory_bytes: int | None = None,
 ) -> Vetting:
-    """Look for a violation as `check` does, but within a budget, and with restarts and lost messages.
+    """Look for a violation as `check` does, but within a budget, and with restarts and lost messages in every row.
+
+    Every process type restarts. If a violation has the restart of a type that may stand for an outside service, the
+    check is repeated with restarts of only the type that leads.
 
     Args:
         protocol: The spec.
@@ -80,22 +98,40 @@ def vet(
     Raises:
         InputError: A check cannot run.
     """
-    checks = protocol.checks or (derive_check(protocol),)
-    added = _add_real_faults(protocol, checks) if adds_faults else Options()
-    if added == Options() and is_correct_built_in(protocol.name, protocol.source.text):
-        return Vetting(Table(protocol), is_safe=True)  # The tests confirm that `check` finds nothing.
-    default = build_default_options(ScheduleProver(), run.jobs)
+    checks = include_real_faults(list_checks(protocol)) if adds_faults else list_checks(protocol)
+    options = build_default_options(ScheduleProver(), run.jobs)
     if memory_bytes is not None:
-        default = default.with_limits(memory_bytes=memory_bytes)
-    plan = CheckPlan(
-        protocol,
-        checks[:1] if is_quick else checks,
-        replace(default, network=added.network, faults=added.faults),
-        walks=WalkScope(checks=checks),
-        timely=WalkScope(checks=checks),
-        model_seconds=budgets.GENERATION_CHECK_SECONDS,
-        evidence=tuple(list_safety_proofs(protocol, load_records(protocol, run))),
-    )
+        options = options.with_limits(memory_bytes=memory_bytes)
+
+    def attempt(real: Protocol) -> Vetting:
+        # The tests confirm that these specs have no violation.
+        is_unchanged = real is protocol and checks == protocol.checks
+        if (is_correct_built_in if is_unchanged else is_proved_built_in)(protocol.name, protocol.source.text):
+            safe = frozenset(list_sizes(checks[:1]))
+            return Vetting(Table(protocol), is_safe=True, real=real, tried=safe, safe=safe)
+        plan = CheckPlan(
+            real,
+            checks[:1] if is_quick else checks,
+            options,
+            walks=WalkScope(checks=checks),
+            timely=WalkScope(checks=checks),
+            model_seconds=budgets.GENERATION_CHECK_SECONDS,
+            evidence=tuple(list_safety_proofs(real, load_records(real, run))),
+        )
+        return replace(_vet_plan(protocol, plan, spec, run, deployed, is_quick=is_quick), real=real)
+
+    vetting = attempt(add_real_faults(protocol) if adds_faults else protocol)
+    services = list_services(protocol)
+    if protocol.leader is None or vetting.counterexample is None:
+        return vetting
+    if not has_restart(vetting.counterexample.trace, services):
+        return vetting
+    return replace(attempt(add_real_faults(protocol, only=protocol.leader.kind)), services=services)
+
+
+def _vet_plan(
+    protocol: Protocol, plan: CheckPlan, spec: str, run: RunContext, deployed: Sequence[Cluster], *, is_quick: bool
+) -> Vetting:
     run = run.within_cpu(budgets.GENERATION_TOTAL_SECONDS)
     try:
         result = run_checks(plan, run)
@@ -103,55 +139,51 @@ def vet(
         advice = f"run `oneleader check {quote_path(spec)}`" if protocol.checks else "add `check quick: 3 nodes, ...`"
         raise InputError(f"{spec} cannot be checked ({error.diagnostics[0].message}); {advice}") from None
     raise_if_interrupted(result)
-    command = _format_check(spec, plan)
+    command = format_check_command(spec, protocol, plan.protocol)
+    refuse = partial(_refuse, spec=spec, protocol=protocol, real=plan.protocol, deployed=deployed)
     if result.table.violations:
         decisive = result.findings.decisive
         is_unreached = result.findings.violated is None and decisive.coverage.gaps
         reason = f"vacuous: {describe_unreached(decisive)}" if is_unreached else decisive.reason
-        return _refuse(result.table, result.counterexample, reason, command, spec, plan, deployed)
-    for trace, shown_by in _iter_other_runs(plan, () if is_quick else deployed, spec, run):
+        return refuse(result.table, result.counterexample, reason, command)
+    for trace, shown_by in _iter_other_runs(protocol, plan, () if is_quick else deployed, spec, run):
         table = tabulate_run(protocol, trace)
-        return _refuse(table, Counterexample(trace), table.cells[0].reason, shown_by, spec, plan, deployed)
-    is_safe = all(search.is_safe for search in result.verdicts[0].explorations) and not result.verdicts[0].skipped
-    warnings = tuple(_list_warnings(result, spec, command, is_quick=is_quick))
-    is_cut_short = result.table.answer is Answer.UNKNOWN
-    return Vetting(result.table.make_optional(), warnings=warnings, is_safe=is_safe, is_cut_short=is_cut_short)
-
-
-def _add_real_faults(protocol: Protocol, checks: Sequence[Check]) -> Options:
-    """Return the network and the faults that replace the spec's, if none of its checks has a loss or a restart."""
-    configurations = [item for check in checks for item in list_configurations(protocol, check, Options())]
-    faults = [fault for item in configurations for fault in item.faults if fault.up_to != 0]
-    restarts = [fault for fault in faults if fault.kind in (FaultKind.RESTART, FaultKind.CRASH)]
-    # Beside the process type that leads, a spec may model a service that keeps its state by other means.
-    kinds = [kind.name for kind in protocol.kinds if protocol.leader is None or kind.name == protocol.leader.kind]
-    added = [
-        Fault(FaultKind.RESTART, of=kind if len(protocol.kinds) > 1 else None)
-        for kind in kinds
-        if not any(fault.happens_to(kind) for fault in restarts)
-    ]
-    kept = (fault for fault in protocol.faults if fault.kind is not FaultKind.RESTART or fault in restarts)
-    return Options(
-        network=None if any(item.network.loss for item in configurations) else replace(protocol.network, loss=True),
-        faults=(*kept, *added) if added else None,
+        return refuse(table, Counterexample(trace), table.cells[0].reason, shown_by)
+    searches = [search for verdict in result.verdicts for search in verdict.explorations]
+    return Vetting(
+        result.table.make_optional(),
+        warnings=tuple(_list_warnings(result, spec, is_quick=is_quick)),
+        is_safe=all(search.is_safe for search in result.verdicts[0].explorations) and not result.verdicts[0].skipped,
+        is_cut_short=result.table.answer is Answer.UNKNOWN,
+        tried=frozenset(search.model.sizes for search in searches if search.outcome is not None),
+        safe=frozenset(list_safe_clusters(result.verdicts)),
     )
 
 
-def _format_check(spec: str, plan: CheckPlan) -> str:
-    """Return the command that repeats the checks of a plan without a budget."""
-    options, words = plan.options, [f"oneleader check {quote_path(spec)}"]
-    if options.network is not None:
-        words.append(f"--network {shlex.quote(', '.join(options.network.faults))}")
-    if options.faults is not None:
-        words.append(f"--faults {shlex.quote(', '.join(map(str, options.faults)))}")
+def _find_added_faults(protocol: Protocol, real: Protocol) -> tuple[bool, bool]:
+    """Return whether some row of the spec's checks lacks the restarts of `real`, and whether one lacks the loss."""
+    rows = [row for check in protocol.checks for row in check.rows]
+    lacks_restarts = real.faults != protocol.faults or any(FaultKind.RESTART in row.without for row in rows)
+    lacks_loss = real.network != protocol.network or any("loss" in row.kept for row in rows)
+    return lacks_restarts, lacks_loss
+
+
+def format_check_command(spec: str, protocol: Protocol, real: Protocol) -> str:
+    """Return the command that checks a spec with the faults of `real`, without a budget."""
+    lacks_restarts, lacks_loss = _find_added_faults(protocol, real)
+    words = [f"oneleader check {quote_path(spec)}"]
+    if lacks_loss and real.network.loss:
+        words.append(f"--network {shlex.quote(', '.join(real.network.faults))}")
+    if lacks_restarts and real.faults:
+        words.append(f"--faults {shlex.quote(', '.join(map(str, real.faults)))}")
     return " ".join(words)
 
 
 def _iter_other_runs(
-    plan: CheckPlan, deployed: Sequence[tuple[int, ...]], spec: str, run: RunContext
+    protocol: Protocol, plan: CheckPlan, deployed: Sequence[Cluster], spec: str, run: RunContext
 ) -> Iterator[tuple[Trace, str]]:
     """Yield a violation that a command has stored, or that walks find with a deployed size, each with its command."""
-    if (trace := load_violation(plan.protocol, [None], run.without_deadline(), with_liveness=True)) is not None:
+    if (trace := load_violation(protocol, [None], run.without_deadline(), with_liveness=True)) is not None:
         yield trace, f"oneleader prove {quote_path(spec)}"
     for sizes in deployed:
         try:
@@ -160,7 +192,8 @@ def _iter_other_runs(
             return
         if found is not None:
             save_violation(plan.protocol, found.trace, run)
-            yield found.trace, f"{_format_check(spec, plan)} --within {shlex.quote(found.within)}"
+            command = format_check_command(spec, protocol, plan.protocol)
+            yield found.trace, f"{command} --within {shlex.quote(found.within)}"
 
 
 def _refuse(
@@ -168,14 +201,14 @@ def _refuse(
     run: Counterexample | None,
     reason: str,
     command: str,
+    *,
     spec: str,
-    plan: CheckPlan,
-    deployed: Sequence[tuple[int, ...]],
+    protocol: Protocol,
+    real: Protocol,
+    deployed: Sequence[Cluster],
 ) -> Vetting:
-    options, protocol = plan.options, plan.protocol
-    added = [
-        name for name, own in (("restarts", options.faults), ("lost messages", options.network)) if own is not None
-    ]
+    lacking = zip(("restarts", "lost messages"), _find_added_faults(protocol, real), strict=True)
+    added = [name for name, is_added in lacking if is_added]
     # The spec may also be violated without the added faults, so they are not named as the cause.
     scope = f"; this check added {join_words(added)}, because real nodes have them" if added else ""
     advice = (
@@ -188,11 +221,9 @@ def _refuse(
     return Vetting(table, f"{spec} is violated ({format_violation(reason)}){scope}; {advice}", run)
 
 
-def _list_warnings(result: CheckResult, spec: str, command: str, *, is_quick: bool) -> Iterator[str]:
+def _list_warnings(result: CheckResult, spec: str, *, is_quick: bool) -> Iterator[str]:
     yield from (f"{spec}: {warning}" for warning in warn_of_timely_findings(result.findings.timely))
     if is_quick:
         return
-    if result.table.answer is Answer.UNKNOWN:
-        yield f"the checks of {spec} are not decided ({result.reason}), so they may miss a violation; run `{command}`"
     for verdict in (verdict for verdict in result.verdicts if verdict.skipped_tests):
         yield f"a violation of {spec} beyond its checks may have been missed, because {verdict.skipped_tests}"

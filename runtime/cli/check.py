@@ -53,7 +53,8 @@ def run_checks(settings: Settings, process: Process[Any, Any]) -> Iterator[Findi
 
 
 def _describe_size(settings: Settings) -> str:
-    return f", one of {len(settings.addresses)} members" if settings.addresses else ""
+    members = f", one of {len(settings.addresses)} members" if settings.addresses else ""
+    return f"{members}; for this size, {settings.evidence}" if settings.evidence else members
 
 
 def _check_state(settings: Settings, process: Process[Any, Any]) -> Finding:

@@ -54,6 +54,8 @@ class Settings(msgspec.Struct, frozen=True):
     """The configured actions that belong to this node's process type."""
     old_given: GivenValues = {}
     """The constants of the spec that this one replaces, as far as the configuration has them."""
+    evidence: str = ""
+    """What the build of the package has established for a cluster of this size, in words."""
     origin: Origin = Origin()
     lacks_floor: bool = False
     """Whether `init` has to be told a number that the tokens must exceed."""

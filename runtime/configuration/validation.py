@@ -10,7 +10,7 @@ from typing import Any
 import msgspec
 
 from oneleader.runtime.configuration.errors import ConfigError
-from oneleader.runtime.configuration.exclusion import require_exclusion
+from oneleader.runtime.configuration.exclusion import count_clients, require_exclusion, require_scope, warn_if_unchecked
 from oneleader.runtime.configuration.first_start import choose_first_start, lacks_floor, warn_about_first_start
 from oneleader.runtime.configuration.given import bind_given, check_assumptions, parse_given
 from oneleader.runtime.configuration.lock_client import can_use_lock_service, validate_client_config
@@ -64,8 +64,12 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     actions = _select_actions(config.actions, me.kind, kinds.values())
     if config.coordination is not None:
         client = validate_client_config(config, config.coordination, me, kinds)
+        evidence = require_scope(kinds[me.kind], count_clients(kinds[me.kind], me), "node")
         require_exclusion(kinds, client.sizes, config.exclusive is not False)
-        return msgspec.structs.replace(client, actions=actions)
+        unchecked = warn_if_unchecked(kinds[me.kind])
+        return msgspec.structs.replace(
+            client, actions=actions, evidence=evidence, warnings=(*client.warnings, *unchecked)
+        )
     if config.lock is not None:
         can_grant = kinds[me.kind].confirmation is not None
         advice = 'To grant locks from this node, set locks = "HOST:PORT"' if can_grant else "Remove `lock`"
@@ -99,6 +103,8 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     check_assumptions(kinds[me.kind], settings.everyone, has_constants=bool(given))
     warnings += warn_about_sole_member(bind_given(kinds[me.kind], given, me), settings.everyone)
     lease_terms = select_lease_terms(config, kinds[me.kind], own_timers, kinds)
+    evidence = require_scope(kinds[me.kind], tuple(counts[kind] for kind in kinds[me.kind].kinds))
+    warnings += warn_if_unchecked(kinds[me.kind])
     require_exclusion(kinds, counts, config.exclusive is not False)
     return msgspec.structs.replace(
         settings,
@@ -106,6 +112,7 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
         lease_terms=lease_terms,
         actions=actions,
         old_given=old_given,
+        evidence=evidence,
         lacks_floor=lacks_floor(asked, config, kinds),
         asks_for_all=asked.bootstrap is not None,
     )

@@ -164,6 +164,7 @@ class Node(NodeCore):
             rejoining=self.describe_rejoining(),
             readiness=self.assess_readiness(),
             unrestored=self._list_unrestored(),
+            scope=None if process.scope is None else process.scope.describe(process.kinds),
         )
 
     def assess_readiness(self) -> Readiness:

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from oneleader.runtime.protocol.scope import PackageScope
 from oneleader.runtime.protocol.steps import Step
 
 Everyone = Mapping[str, frozenset[int]]
@@ -247,6 +248,8 @@ class Process[StateT, MessageT]:
     """Whether the spec accepts two leaders at once."""
     checked_timers: tuple[str, ...] = ()
     """The timers of a `timed` spec on whose durations its properties may depend."""
+    scope: PackageScope | None = None
+    """The clusters in which it may run. None if it was generated for a simulation or a test, and not for deployment."""
 
     @property
     def spec(self) -> tuple[str, ...]:

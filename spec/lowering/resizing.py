@@ -18,20 +18,34 @@ def resize_checks(
     `is_bounded`, the excluded faults, the founders and the bounds. The spec must have one process type or a `leader`.
     """
     names = [kind.name for kind in protocol.kinds]
-    fallback = names[0] if protocol.leader is None else protocol.leader.kind
-    index = names.index("node" if "node" in names else fallback)
+    index = find_sized_index(protocol) or 0
     checks = checks or [Check("", (Row(((1,) * len(names),), (), None),))]
 
-    def format_row(row: Row, count: int) -> str:
-        sizes = (count if position == index else size for position, size in enumerate(row.sizes[0]))
-        if isinstance(row.founders, int) and row.founders >= count != row.sizes[0][index]:
-            row = replace(row, founders=None)
+    def format_row(row: Row) -> str:
         restrictions = format_restrictions(protocol, row) if is_bounded else []
-        return ", ".join((*(f"{size} {name}" for size, name in zip(sizes, names, strict=True)), *restrictions))
+        return ", ".join((*(f"{size} {name}" for size, name in zip(row.sizes[0], names, strict=True)), *restrictions))
 
-    return tuple(
-        dict.fromkeys(format_row(row, count) for count in counts for row in select_closest_rows(checks, index, count))
-    )
+    return tuple(dict.fromkeys(format_row(row) for count in counts for row in resize_rows(checks, index, count)))
+
+
+def find_sized_index(protocol: Protocol) -> int | None:
+    """Return the position of the process type whose number `--nodes` selects, or None if that is ambiguous."""
+    names = [kind.name for kind in protocol.kinds]
+    if protocol.leader is None:
+        return 0 if len(names) == 1 else None
+    return names.index("node" if "node" in names else protocol.leader.kind)
+
+
+def resize_rows(checks: Sequence[Check], index: int, count: int) -> list[Row]:
+    """Return the closest rows of some checks, with `count` processes of the type at `index`."""
+
+    def resize(row: Row) -> Row:
+        (sizes,) = row.sizes
+        if isinstance(row.founders, int) and row.founders >= count != sizes[index]:
+            row = replace(row, founders=None)
+        return replace(row, sizes=((*sizes[:index], count, *sizes[index + 1 :]),))
+
+    return list(map(resize, select_closest_rows(checks, index, count)))
 
 
 def select_closest_rows(checks: Sequence[Check], index: int, count: int) -> Iterator[Row]:

@@ -200,7 +200,7 @@ def test_missed_deadline_with_the_users_network_is_not_stored():
 
 def test_cached_node_is_refused_once_a_violation_is_known(monkeypatch, tmp_path):
     monkeypatch.setattr(run_node, "writable_cache", lambda: tmp_path)
-    monkeypatch.setattr(run_node, "emit", lambda *_: GeneratedPackage({"__init__.py": ""}, "", "", 0.0))
+    monkeypatch.setattr(run_node, "emit", lambda *_, **__: GeneratedPackage({"__init__.py": ""}, "", "", 0.0))
     protocol = api.parse(STUCK_PAIR)
     assert run_node.get_cached_package(protocol, "my.elect").is_dir()
     assert api.check(protocol, within="2 nodes, term <= 1").exit_status == 1

@@ -15,6 +15,7 @@ from oneleader.cli.nodes.generate import (
     emit,
     print_if_interrupted,
     print_package_summary,
+    print_scope,
     vet_spec,
     warn_about_guarantees,
 )
@@ -43,10 +44,10 @@ def run(request: BundleOptions) -> None:
         if request.version:  # Otherwise the name has a hash of the code, which is not known yet.
             require_output(request.out / wheel.file, kinds.WHEEL)
         require_deployment_folder(request.with_deployment, protocol, wheel)
-    warnings, predecessor = vet_spec(protocol, request)
+    warnings, predecessor, scope = vet_spec(protocol, request)
     follows = None if predecessor is None else predecessor.follows
     with announce(request, PROVING_EQUIVALENCE, known=[*warnings, NOTHING_WRITTEN]):
-        generated = emit(protocol, wheel.package, follows=follows, jobs=request.jobs)
+        generated = emit(protocol, wheel.package, follows=follows, jobs=request.jobs, scope=scope)
         deployment = plan_deployment(request.with_deployment, protocol, wheel, generated.support)
     if not request.version:
         wheel = Wheel(wheel.name, wheel_version(protocol, __version__, generated.files))
@@ -74,6 +75,8 @@ def run(request: BundleOptions) -> None:
     with announce(request, PROVING_GUARANTEES, known=[*warnings, f"{path} {ONLY_WRITTEN}"]):
         unmet = warn_about_guarantees(protocol, request.spec, is_upgrade=follows is not None, jobs=request.jobs)
     print_warnings([*unmet, *warnings])
+    if not request.quiet:
+        print_scope(protocol, scope, generated)
 
 
 def _validate_wheel(wheel: Wheel) -> None:

@@ -1,4 +1,4 @@
-"""Refuse to build a node from a spec with a known violation, and warn about its other problems."""
+"""Refuse to build a node from a spec that is violated or undecided, and warn about its other problems."""
 
 from __future__ import annotations
 
@@ -9,11 +9,14 @@ from pathlib import Path
 
 from click.exceptions import Exit
 
-from oneleader.api.errors import InputError
+from oneleader.api.errors import InputError, UndecidedSpecError, UnsafeSpecError
+from oneleader.api.scoping import Candidates, establish_scope
 from oneleader.api.vetting import Vetting, vet
 from oneleader.cli.output.console import exit_on_error, print_prose
 from oneleader.modelcheck.base.run import make_plain_run
 from oneleader.modelcheck.search.table import Table
+from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
+from oneleader.runtime.protocol.scope import PackageScope
 from oneleader.spec.protocol import Check, Protocol
 
 HEARTBEATS = 'add heartbeats and confirm leadership by their replies (see "Heartbeats" in docs/reference/language.md)'
@@ -48,6 +51,18 @@ def vet_or_exit(
         raise Exit(vetting.table.exit_status)
     warnings = (*_warn_about_leadership(protocol, spec), *vetting.warnings, *filter(None, [vetting.problem]))
     return replace(vetting, warnings=warnings)
+
+
+def establish_scope_or_exit(
+    protocol: Protocol, spec: Path | str, vetting: Vetting, candidates: Candidates, jobs: int | None = None
+) -> PackageScope:
+    """Return the scope of a package. Exit with status 1 if the spec is violated, and with 3 if it is undecided."""
+    with exit_on_error():
+        try:
+            return establish_scope(protocol, str(spec), vetting, candidates, make_plain_run(jobs))
+        except (UnsafeSpecError, UndecidedSpecError) as error:
+            print_prose(f"oneleader: no node was built, because {error}", file=sys.stderr)
+            raise Exit(EXIT_STATUS[Answer.VIOLATED if isinstance(error, UnsafeSpecError) else Answer.UNKNOWN]) from None
 
 
 def _warn_about_leadership(protocol: Protocol, spec: Path | str) -> Iterator[str]:

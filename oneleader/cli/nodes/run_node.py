@@ -15,8 +15,9 @@ from pathlib import Path
 from typing import Any
 
 from oneleader import runtime
+from oneleader.api.scoping import choose_candidates, make_unchecked_scope
 from oneleader.cli.nodes.generate import emit
-from oneleader.cli.nodes.preflight import print_warnings, vet_or_exit
+from oneleader.cli.nodes.preflight import establish_scope_or_exit, print_warnings, vet_or_exit
 from oneleader.cli.options.nodes import RunOptions
 from oneleader.cli.output.console import exit_on_error, fail, name_flag, read
 from oneleader.codegen.python.expressions import UnsupportedConstructError
@@ -29,12 +30,14 @@ from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.runtime.configuration.member_names import name_addresses, number_members
 from oneleader.runtime.configuration.reading import read_document
 from oneleader.runtime.hosting.supervision.process_inheritance import read_environment
-from oneleader.spec.builtin import list_builtin_specs
+from oneleader.runtime.protocol.scope import PackageScope
+from oneleader.spec.builtin import is_proved_built_in, list_builtin_specs
 from oneleader.spec.cache import list_oldest, writable_cache
 from oneleader.spec.protocol import Protocol
 
 DEFAULT = "production"
 PACKAGE = "elector"
+DIGEST = "sha256"
 MAX_CACHED_PACKAGES = 16
 URL_OPTIONS = (
     "name",
@@ -85,7 +88,7 @@ def run_node(request: RunOptions) -> None:
         Path(request.config).stat()  # fail early, because generating a node is slow
     environment = read_environment()  # before a solver or a compiler can add to it
     protocol = read(request.spec or list_builtin_specs()[DEFAULT])
-    deployed = _list_unchecked_sizes(protocol, settings.get("members"))
+    deployed = _list_configured_sizes(protocol, settings.get("members"))
     directory = get_cached_package(protocol, request.spec or DEFAULT, deployed, refuse_unsafe=request.refuse_unsafe)
     options = [
         *(("--node", request.node) if request.node is not None else ()),
@@ -105,9 +108,9 @@ def _read_settings(config: Path) -> dict[str, Any]:
         return {}
 
 
-def _list_unchecked_sizes(protocol: Protocol, members: object) -> list[tuple[int, ...]]:
-    """Return the size of the configured cluster, unless a check of the spec has it. The node reports any error."""
-    if not isinstance(members, dict | list):
+def _list_configured_sizes(protocol: Protocol, members: object) -> list[tuple[int, ...]]:
+    """Return the size of the configured cluster, unless every size is covered. The node reports any error."""
+    if not isinstance(members, dict | list) or is_proved_built_in(protocol.name, protocol.source.text):
         return []
     kinds = [kind.name for kind in protocol.kinds]
     try:
@@ -116,7 +119,7 @@ def _list_unchecked_sizes(protocol: Protocol, members: object) -> list[tuple[int
         return []
     counts = Counter(name.kind for name in names.values())
     sizes = tuple(counts[kind] for kind in kinds)
-    return [sizes] if all(sizes) and sizes not in list_sizes(protocol.checks) else []
+    return [sizes] if all(sizes) else []
 
 
 def get_cached_package(
@@ -125,34 +128,69 @@ def get_cached_package(
     """Return the cache directory that holds the protocol's package.
 
     The spec is checked, and the package generated and proved, on first use, whenever its contents would change,
-    for each new `deployed` size, and once another command has found a violation. It is not evicted while this
-    process, or the node that replaces it, is running.
+    for each new `deployed` size, once another command has found a violation, and if its files are damaged. It is not
+    evicted while this process, or the node that replaces it, is running.
     """
     with exit_on_error("the cache"):
         cache = writable_cache() / "nodes"
         cache.mkdir(exist_ok=True)
         checked = [str(count) for sizes in deployed for count in sizes] if refuse_unsafe else ["unchecked"]
         directory = cache / "-".join((protocol.name, _hash_package(protocol), *checked))
-        if not _pin_package(directory):
+        if not (_pin_package(directory) and _is_intact(directory)):
             note = f"generating and verifying the node for {protocol.title} (first run only)"
             print(f"oneleader: {note}", file=sys.stderr)
         elif not refuse_unsafe or load_violation(protocol, [None], DEFAULT_RUN, with_liveness=True) is None:
             return directory
-        if refuse_unsafe:
-            print_warnings(vet_or_exit(protocol, spec, deployed=deployed).warnings)
+        scope = _establish_scope(protocol, spec, deployed) if refuse_unsafe else make_unchecked_scope(protocol)
         staging = Path(tempfile.mkdtemp(prefix=".new-", dir=cache))
         try:
-            for name, text in emit(protocol, PACKAGE).files.items():
+            for name, text in emit(protocol, PACKAGE, scope=scope).files.items():
                 path = staging / PACKAGE / name
                 path.parent.mkdir(parents=True, exist_ok=True)
                 path.write_text(text, encoding="utf-8")
-            if not directory.is_dir():  # another process may have created it in the meantime
-                staging.rename(directory)
+            (staging / DIGEST).write_bytes(_digest_files(staging))
+            _install_package(staging, directory)
         finally:
             shutil.rmtree(staging, ignore_errors=True)
         _pin_package(directory)
         _evict_packages(cache)
     return directory
+
+
+def _establish_scope(protocol: Protocol, spec: Path | str, deployed: Sequence[tuple[int, ...]]) -> PackageScope:
+    unchecked = [sizes for sizes in deployed if sizes not in list_sizes(protocol.checks)]
+    vetting = vet_or_exit(protocol, spec, deployed=unchecked)
+    scope = establish_scope_or_exit(protocol, spec, vetting, choose_candidates(protocol, (), deployed))
+    print_warnings(vetting.warnings)
+    return scope
+
+
+def _digest_files(directory: Path) -> bytes:
+    digest = hashlib.sha256()
+    for path in sorted(directory.rglob("*.py")):
+        digest.update(b"\0".join((bytes(path.relative_to(directory)), path.read_bytes(), b"")))
+    return digest.digest()
+
+
+def _is_intact(directory: Path) -> bool:
+    """Return whether a package has the files that were written. A power cut or a cleaning job may have damaged them."""
+    try:
+        return (directory / DIGEST).read_bytes() == _digest_files(directory)
+    except OSError:
+        return False
+
+
+def _install_package(staging: Path, directory: Path) -> None:
+    """Give a new package its name, unless another process has put an intact one there in the meantime."""
+    if _is_intact(directory):
+        return
+    with tempfile.TemporaryDirectory(prefix=".old-", dir=directory.parent) as trash, suppress(FileNotFoundError):
+        directory.rename(Path(trash) / directory.name)
+    try:
+        staging.rename(directory)
+    except OSError:
+        if not _is_intact(directory):
+            raise
 
 
 def _pin_package(directory: Path) -> bool:

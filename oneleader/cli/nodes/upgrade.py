@@ -15,7 +15,8 @@ from pathlib import Path
 from click.exceptions import Exit
 
 from oneleader.api.buildable import require_buildable
-from oneleader.api.errors import InputError
+from oneleader.api.errors import InputError, UndecidedSpecError, UnsafeSpecError
+from oneleader.api.scoping import choose_candidates, establish_scope
 from oneleader.api.vetting import vet
 from oneleader.cli.nodes.preflight import print_warnings
 from oneleader.cli.options.comparing import UpgradeOptions
@@ -219,7 +220,19 @@ def _find_own_problem(new: Protocol, request: UpgradeOptions, context: RunContex
     context.report(f"{new.name} alone")
     vetting = vet(new, str(request.new), context)
     print_warnings(vetting.warnings)
-    return vetting.problem if vetting.table.violations else ""
+    if vetting.table.violations or new.timing is None or new.timing.delay is None:
+        return vetting.problem  # The walks of the mixed cluster cover the other sizes.
+    try:
+        scope = establish_scope(new, str(request.new), vetting, choose_candidates(new), context)
+    except UnsafeSpecError as problem:
+        return str(problem)
+    except UndecidedSpecError as problem:
+        print_warnings([str(problem)])
+    else:
+        print_warnings(
+            [f"{request.new}: {scope.overlap}, so its nodes may need `exclusive = false`"] if scope.overlap else []
+        )
+    return ""
 
 
 def _find_obstacle(change: SpecChange) -> str:

@@ -237,12 +237,12 @@ Upgrades = Annotated[
         complete=complete_specs,
     ),
 ]
-UpgradedNodes = Annotated[
+DeployedNodes = Annotated[
     str | None,
     Option(
-        "Check the upgrade with these cluster sizes, for example 5 or 3,5.",
+        "Establish safety, and that of any upgrade, for these cluster sizes, for example 7 or 3,7.",
         metavar="SIZES",
-        shown="the spec's first check",
+        shown="3, 4 and 5, within a time limit",
     ),
 ]
 UpgradedWithin = Annotated[

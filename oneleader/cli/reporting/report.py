@@ -27,6 +27,7 @@ from oneleader.cli.output.console import (
 )
 from oneleader.cli.output.proof_progress import print_interim
 from oneleader.cli.reporting.build import EXIT_UNKNOWN, build_report
+from oneleader.cli.reporting.configured_scope import require_within_scope
 from oneleader.cli.reporting.inputs import read_author_inputs, read_without_directory
 from oneleader.cli.shared.resume import open_run
 from oneleader.cli.shared.time_limit import get_default_seconds
@@ -110,6 +111,9 @@ def _write_report(
                 seconds=get_default_seconds() if request.resume is None else math.inf,
                 on_result=on_result,
             )
+        if built.found.deployment is not None and not built.table.exit_status:
+            with exit_on_error():
+                require_within_scope(protocol, str(request.spec or PRODUCTION), built.found.deployment, context)
     except ConfigError as problem:
         fail(f"--config: {request.config}: {problem}")
     except FalseClauseError as clause:

@@ -24,7 +24,7 @@ def resolve_rows(
     """
     if nodes is None:
         return within
-    counts = _parse_counts(protocol, nodes, within, is_single=False)
+    counts = parse_counts(protocol, nodes, within, is_single=False)
     with exit_on_error():
         selected = select_checks(protocol, checks, None) if checks else protocol.checks
     return resize_checks(protocol, counts, selected, is_bounded=True)
@@ -34,7 +34,7 @@ def resolve_sizes(protocol: Protocol, nodes: str | None, within: str | None, *, 
     """Return the first row of `resolve_rows`, for a command that takes one model, or only its sizes."""
     if nodes is None:
         return within
-    counts = _parse_counts(protocol, nodes, within, is_single=True)
+    counts = parse_counts(protocol, nodes, within, is_single=True)
     return resize_checks(protocol, counts, protocol.checks, is_bounded=is_bounded)[0]
 
 
@@ -62,12 +62,13 @@ def resolve_rows_for_both(
 
 def resolve_deployed_sizes(protocol: Protocol, nodes: str | None) -> tuple[tuple[int, ...], ...]:
     """Return the clusters that `--nodes` selects, or the usual ones. Exit with status 2 on bad input."""
-    counts = _parse_counts(protocol, nodes or USUAL_SIZES, None, is_single=False)
+    counts = parse_counts(protocol, nodes or USUAL_SIZES, None, is_single=False)
     rows = resize_checks(protocol, counts, protocol.checks, is_bounded=False)
     return tuple(dict.fromkeys(check_from(row, protocol, "--nodes").rows[0].sizes[0] for row in rows))
 
 
-def _parse_counts(protocol: Protocol, nodes: str, within: str | None, *, is_single: bool) -> list[int]:
+def parse_counts(protocol: Protocol, nodes: str, within: str | None, *, is_single: bool) -> list[int]:
+    """Return the numbers in `--nodes`. Exit with status 2 on bad input."""
     if within is not None:
         fail("--nodes cannot be combined with --within, which also sets the cluster size")
     words = nodes.replace(",", " ").split()

@@ -50,3 +50,5 @@ class Status:
     """Whether the node is ready, and if not, why and for how long."""
     unrestored: tuple[str, ...] = ()
     """The variables that the node has lost, until `confirm_restored` supplies them or a register restores itself."""
+    scope: str | None = None
+    """The cluster sizes with which this package starts, and the evidence for each."""

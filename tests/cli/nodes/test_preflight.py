@@ -6,7 +6,6 @@ import pytest
 
 from oneleader import api
 from oneleader.cli.nodes.preflight import vet_or_exit
-from oneleader.modelcheck.base import budgets
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.source import Source
 from oneleader.spec.template import new_spec
@@ -131,10 +130,3 @@ def test_generate_refuses_a_check_that_cannot_run(tmp_path):
     assert result.returncode == 2
     assert "oneleader check mine.elect" in result.stderr
     assert not (tmp_path / "elector").exists()
-
-
-def test_check_that_did_not_finish_only_warns(monkeypatch):
-    monkeypatch.setattr(budgets, "GENERATION_CHECK_SECONDS", 0.01)
-    protocol, _ = check(Source("mine.elect", replace_checks("check huge: 5 nodes, term <= 9\n")))
-    (warning,) = list_warnings(protocol, "mine.elect", refuse_unsafe=True)
-    assert "`oneleader check mine.elect`" in warning

@@ -23,7 +23,7 @@ def test_run_caches_generated_node_and_passes_command(tmp_path: Path, monkeypatc
     made: list[str] = []
     became: list[tuple[str, ...]] = []
 
-    def emit(protocol: object, package: str) -> GeneratedPackage:
+    def emit(protocol: object, package: str, scope: object) -> GeneratedPackage:
         made.append(package)
         (text,) = ["def run():\n    import sys\n    print(*sys.argv)\n    return 7\n"]
         return GeneratedPackage({"__init__.py": "", "__main__.py": text}, "", "", 0.0)
@@ -57,7 +57,7 @@ def test_command_does_not_inherit_the_pin_of_the_package(tmp_path: Path) -> None
 
 def test_run_evicts_oldest_nodes_unless_they_are_running(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path))
-    monkeypatch.setattr(command, "emit", lambda *_: GeneratedPackage({"__init__.py": ""}, "", "", 0.0))
+    monkeypatch.setattr(command, "emit", lambda *_, **__: GeneratedPackage({"__init__.py": ""}, "", "", 0.0))
     monkeypatch.setattr(command, "MAX_CACHED_PACKAGES", 2)
     running = command.get_cached_package(api.load("raft"), "raft")
     old, recent = (tmp_path / "nodes" / name.format("0" * 32) for name in ("old-{}-unchecked", "recent-{}"))
@@ -102,7 +102,7 @@ def test_run_without_command_starts_sidecar(
         ("{{{}}}".format(", ".join(f'web-{n} = "host{n}:7000"' for n in range(7))), [(7,)]),
         (str([f"node{n}=host{n}:7000" for n in range(1, 8)]), [(7,)]),
         (str([f"web-{n}.example:7000" for n in range(7)]), [(7,)]),
-        (str([f"web-{n}.example:7000" for n in range(3)]), []),
+        (str([f"web-{n}.example:7000" for n in range(3)]), [(3,)]),
         ("['no address']", []),
     ],
     ids=["table", "table of hosts", "list", "list of hosts", "checked size", "invalid"],
@@ -112,7 +112,7 @@ def test_run_counts_the_members_in_any_notation(members, sizes, tmp_path, monkey
     monkeypatch.setattr(command, "get_cached_package", lambda _, __, own, **___: deployed.append(own))
     monkeypatch.setattr(os, "execve", lambda *_: None)
     (tmp_path / "node.toml").write_text(f"members = {members}\n")
-    command.run_node(RunOptions(tmp_path / "node.toml", ("./work",)))
+    command.run_node(RunOptions(tmp_path / "node.toml", ("./work",), spec=Path("etcd_raft")))
     assert deployed == [sizes]
 
 

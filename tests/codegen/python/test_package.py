@@ -8,16 +8,20 @@ import shutil
 import subprocess
 import symtable
 import sys
+from dataclasses import asdict, replace
 from pathlib import Path
 
 import pytest
 
 from oneleader.api.guarantees import check_runtime_support
+from oneleader.api.scoping import choose_candidates, establish_scope
+from oneleader.api.vetting import vet
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.names import attribute_name, class_name, module_name
 from oneleader.codegen.python.package import generate_package
 from oneleader.codegen.python.quoting import escape_docstring
+from oneleader.modelcheck.base.run import make_plain_run
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.spec.diagnostics import SpecError
@@ -126,7 +130,10 @@ def is_right(text: str) -> bool:
 @pytest.mark.parametrize("name", ["lease", "production", "raft"])
 def test_committed_packages_match_generator_output(name: str) -> None:
     folder, protocol = ROOT / "generated" / name, protocol_at(ROOT / f"spec/protocols/{name}.elect")
-    texts = {one.name: one.text for one in generate_package(protocol, support=check_runtime_support(protocol))}
+    run = make_plain_run(1)
+    scope = establish_scope(protocol, name, vet(protocol, name, run), choose_candidates(protocol), run)
+    support = replace(check_runtime_support(protocol), scope=asdict(scope))
+    texts = {one.name: one.text for one in generate_package(protocol, support=support)}
     for file, text in texts.items():
         assert_golden(folder / file, text)
     assert {path.name for path in folder.glob("*.py")} == set(texts)

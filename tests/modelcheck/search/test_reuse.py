@@ -256,7 +256,8 @@ def test_later_command_does_not_repeat_the_search_of_check(searches, tmp_path, c
 def test_check_does_not_repeat_the_search_of_generate(searches, tmp_path):
     (tmp_path / "vote.elect").write_text(ELECTION)
     assert run_cli("generate", "vote.elect", "--out", "package", cwd=tmp_path).returncode == 0
-    assert (run_cli("check", "vote.elect", cwd=tmp_path).returncode, len(searches)) == (0, 1)
+    assert (count := len(searches)) > 0
+    assert (run_cli("check", "vote.elect", cwd=tmp_path).returncode, len(searches)) == (0, count)
 
 
 def test_generate_still_refuses_an_edit_after_check(searches, tmp_path):

@@ -22,6 +22,7 @@ input store():
     stored := true
     acked := true
 leader if leads with token 1
+assume small: size(node) <= 2
 check quick: 1 node
 """
 CLAIM = "safety nothing_is_lost: forall n in node: n.acked implies n.stored\n"

@@ -22,7 +22,7 @@ def checked(folder: Path, tls: TlsFiles | None = None, **changed: str) -> list[F
     members = {"node1": "127.0.0.1:7001", "node2": "127.0.0.2:7001", "node3": "127.0.0.3:7001"}
     files = None if tls is None else TlsConfig(str(tls.certificate), str(tls.key), str(tls.authority))
     first, *others = run_checks(settings_of(Config(members=members, tls=files, **given), {"node": PROCESS}), PROCESS)
-    assert first == Finding("node1 of cluster orders, one of 3 members")
+    assert first == Finding("node1 of cluster orders, one of 3 members; for this size, safety is proved")
     return others
 
 
