@@ -8,6 +8,8 @@ from typing import Any
 
 from oneleader.api.errors import InputError, public
 from oneleader.api.results import CHART_COLUMNS, Counterexample, Result
+from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.proof.explain.saved_violations import save_violation
 from oneleader.modelcheck.render.environment import state_model
 from oneleader.modelcheck.render.facts import Summary, format_briefly
 from oneleader.modelcheck.render.last_state import format_last_state
@@ -114,14 +116,19 @@ def replay_events(protocol: Protocol, trace: str | PathLike[str]) -> ReplayResul
     try:
         text = read_text(file)
         if is_scenario(text):
-            return ReplayResult(protocol, file, play_scenario(parse_scenario(Source(str(file), text), protocol)))
-        if not text.lstrip().startswith(("{", "[")):
+            outcome = play_scenario(parse_scenario(Source(str(file), text), protocol))
+        elif text.lstrip().startswith(("{", "[")):
+            outcome = regression.replay_events(text, protocol)
+        else:
             sizes = ", ".join(f"3 {kind.name}s" for kind in protocol.kinds)
             raise TraceError(f"expected a saved trace, or a scenario that starts with its sizes, such as `{sizes}`")
-        return ReplayResult(protocol, file, regression.replay_events(text, protocol))
     except (TraceError, ReplayError) as problem:
         raise InputError(f"{file}: {problem}") from None
     except FileNotFoundError as problem:
         raise InputError(f"{file}: {problem.strerror}") from None
     except TextDecodeError as problem:
         raise InputError(str(problem)) from None
+    result = ReplayResult(protocol, file, outcome)
+    if result.counterexample is not None:
+        save_violation(protocol, outcome.trace, DEFAULT_RUN)
+    return result

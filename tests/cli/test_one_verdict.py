@@ -1,6 +1,8 @@
 """With no option, no command and no function passes a spec that has a violation."""
 
 import csv
+import re
+import shlex
 
 import pytest
 
@@ -11,6 +13,7 @@ from oneleader.sizing.compare.as_csv import comparison_to_csv
 from tests.cli.elections import BROKEN, SOUND, TINY, TINY_BROKEN, edit
 from tests.cli.entry_points import collect_statuses
 from tests.compiler import needs_compiler
+from tests.support.commands import run_cli
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled", "default_walks")]
 
@@ -43,6 +46,49 @@ def test_every_entry_point_fails_for_each_kind_of_violation(text, tmp_path):
     # A comparison measures no coverage, and cannot rule out an election beyond its bounds.
     assert statuses == dict.fromkeys(statuses, 1) | ({"compare": 3} if text == BROKEN["never-elects"] else {})
     assert not any((tmp_path / name).exists() for name in ("elector", "package", "dist"))
+
+
+CROWDED = TINY + "safety small: leading implies size(node) != 6\n"
+CROWDED_RUN = "6 nodes\nnode6: timeout retry\nnode1 receives request() from node6\nnode6 receives vote() from node1\n"
+FINDERS = {
+    "check": ("--nodes", "6"),
+    "prove": ("--nodes", "6"),
+    "report": ("--nodes", "6", "--out", "report.html"),
+    "compare": ("--nodes", "6", "--trials", "2", "--samples", "2"),
+    "bmc": ("--nodes", "6"),
+    "replay": ("six.scenario", "--events"),
+    "simulate": ("--nodes", "6", "--runs", "1", "--seconds", "2"),
+}
+
+
+@pytest.mark.usefixtures("few_steps", "reused_results")
+@pytest.mark.parametrize("command", [None, *FINDERS])
+def test_no_node_is_built_after_any_command_has_shown_a_violation(command, tmp_path):
+    (tmp_path / "spec.elect").write_text(CROWDED)
+    (tmp_path / "six.scenario").write_text(CROWDED_RUN)
+    if command is not None:
+        assert run_cli(command, "spec.elect", *FINDERS[command], cwd=tmp_path).returncode == 1
+    built = run_cli("generate", "spec.elect", "--out", "elector", cwd=tmp_path)
+    assert built.returncode == (0 if command is None else 1)
+
+
+@pytest.mark.usefixtures("few_steps", "reused_results")
+def test_run_within_a_check_stops_generation_after_an_unrelated_edit(tmp_path, monkeypatch):
+    spec = tmp_path / "spec.elect"
+    spec.write_text(CROWDED + "check large: 6 nodes\n")
+    assert run_cli("check", "spec.elect", cwd=tmp_path).returncode == 1
+    spec.write_text(edit(("300 ms", "400 ms"), text=spec.read_text()))
+    for budget in ("TOTAL", "GLANCE", "CHECK", "PROOF"):  # The large check does not get its turn.
+        monkeypatch.setattr(budgets, f"GENERATION_{budget}_SECONDS", 0.0)
+    assert run_cli("generate", "spec.elect", "--out", "elector", cwd=tmp_path).returncode == 1
+
+
+def test_simulation_prints_a_command_that_repeats_its_failure(tmp_path):
+    (tmp_path / "spec.elect").write_text(CROWDED)
+    failed = run_cli("simulate", "spec.elect", *FINDERS["simulate"], "--timer", "retry=200ms", cwd=tmp_path)
+    command = re.search(r"oneleader (simulate .*?)\n\S", failed.stdout, re.DOTALL)[1]
+    assert {"--nodes", "--timer", "--seconds"} <= set(words := shlex.split(command))
+    assert run_cli(*words, cwd=tmp_path).returncode == 1
 
 
 @pytest.mark.usefixtures("few_steps", "reused_results")

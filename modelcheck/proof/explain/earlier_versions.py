@@ -1,6 +1,7 @@
-"""Keep the counterexamples that a file's own checks cannot find, and replay them after the file has been edited.
+"""Keep the counterexamples of a file, and replay them after the file has been edited.
 
-A replay is a real run of the edited spec, so it does not matter whose counterexample it was.
+A replay is a real run of the edited spec, so it does not matter whose counterexample it was. A run that a check
+contains is kept too, because not every command finishes the checks.
 """
 
 from __future__ import annotations
@@ -32,20 +33,25 @@ RUNS = Store("uncovered-runs-1", max_entries=100, max_entry_bytes=sys.maxsize)
 """Its entries outlive an upgrade of Oneleader, so its name has the number of their format."""
 MAX_RUNS = 5
 """The runs of one file. Each edit replays them all."""
+COVERED = "within a check: "
+"""Starts the label of a run that a check contained when it was found."""
 LIVENESS_KEYS = ("shows", "loop_from", "calm_after", "at_rest", "stall")
 
 
-def load_uncovered_runs(protocol: Protocol) -> dict[str, str]:
+def load_kept_runs(protocol: Protocol) -> dict[str, str]:
     """Return the trace files that are kept for the spec's file, by their property and size."""
     key = _identify_file(protocol)
     runs: dict[str, str] = json.loads((key and RUNS.load(key)) or "{}")
     return runs
 
 
-def keep_uncovered_run(protocol: Protocol, model: Model, name: str, text: str) -> None:
-    """Keep a violation of the property `name`, unless a check contains its model."""
-    if not _is_covered(protocol, model):
-        _save(protocol, {**load_uncovered_runs(protocol), f"{name} {model.sizes}": text})
+def keep_run(protocol: Protocol, model: Model, name: str, text: str) -> None:
+    """Keep a violation of the property `name`. One that a check contains never displaces one that none does."""
+    if not _is_text_of_file(protocol):  # It has been rewritten, for example with the faults of real nodes.
+        return
+    runs = load_kept_runs(protocol)
+    runs[f"{COVERED if _is_covered(protocol, model) else ''}{name} {model.sizes}"] = text
+    _save(protocol, dict(sorted(runs.items(), key=lambda entry: not entry[0].startswith(COVERED))))
 
 
 def _is_covered(protocol: Protocol, model: Model) -> bool:
@@ -73,13 +79,13 @@ class _Replay(NamedTuple):
     doubt: str = ""
 
 
-def replay_uncovered_runs(protocol: Protocol, current: Collection[str], run: RunContext) -> Iterator[Trace]:
+def replay_kept_runs(protocol: Protocol, current: Collection[str], run: RunContext) -> Iterator[Trace]:
     """Yield the kept runs that still fail, except the `current` ones, so that the caller stores their new form.
 
     A run that does not fit the spec stays, because the next edit may restore a name. So does an undecided one, with a
     warning, until a check covers it. Raises like `run.check`.
     """
-    runs = [text for text in load_uncovered_runs(protocol).values() if text not in current]
+    runs = [text for text in load_kept_runs(protocol).values() if text not in current]
     if not runs or not _is_text_of_file(protocol):
         return
     for text in runs:
@@ -93,7 +99,7 @@ def replay_uncovered_runs(protocol: Protocol, current: Collection[str], run: Run
                 f"{_format_row(model)}"
             )
             continue
-        kept = load_uncovered_runs(protocol)
+        kept = load_kept_runs(protocol)
         is_replaced = any(other != text and protocol.source.sha256 in other for other in kept.values())
         if fits and (trace is None or is_replaced):
             _save(protocol, {label: other for label, other in kept.items() if other != text})

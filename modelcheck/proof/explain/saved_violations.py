@@ -14,9 +14,9 @@ from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.earlier_runs import Store, may_reuse
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.proof.explain.earlier_versions import (
-    keep_uncovered_run,
-    load_uncovered_runs,
-    replay_uncovered_runs,
+    keep_run,
+    load_kept_runs,
+    replay_kept_runs,
 )
 from oneleader.modelcheck.search.reuse import recall, remember
 from oneleader.modelcheck.semantics.pace import Pace
@@ -100,7 +100,7 @@ def save_violation(protocol: Protocol, trace: Trace, run: RunContext) -> None:
         key = is_liveness, saved.model.sizes, saved.shows
         stored = _StoredRun(text, _summarize(trace.violation) if is_liveness and trace.violation else None)
         remember(protocol, {**_recall_all(protocol, run), key: stored}, run, store=VIOLATIONS)
-        keep_uncovered_run(protocol, saved.model, saved.shows, text)
+        keep_run(protocol, saved.model, saved.shows, text)
 
 
 def _summarize(violation: Violation) -> Violation:
@@ -120,7 +120,7 @@ def _move_to_network(trace: Trace, network: Network) -> Trace | None:
 
 def may_have_violations(protocol: Protocol, run: RunContext) -> bool:
     """Return whether a run is stored for the spec, or for an earlier version of its file. This replays nothing."""
-    return may_reuse(run) and bool(_recall_all(protocol, run) or load_uncovered_runs(protocol))
+    return may_reuse(run) and bool(_recall_all(protocol, run) or load_kept_runs(protocol))
 
 
 def inherit_violations(protocol: Protocol, run: RunContext) -> None:
@@ -128,7 +128,7 @@ def inherit_violations(protocol: Protocol, run: RunContext) -> None:
     if may_reuse(run):
         with suppress(OutOfTimeError):  # The runs stay for the next command, and this one has no time to pass the spec.
             current = [stored.text for stored in _recall_all(protocol, run).values()]
-            for trace in replay_uncovered_runs(protocol, current, run):
+            for trace in replay_kept_runs(protocol, current, run):
                 save_violation(protocol, trace, run)
 
 

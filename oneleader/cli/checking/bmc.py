@@ -27,6 +27,7 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.bmc.report import Instance, format_bmc_report, list_undecided, to_json
 from oneleader.modelcheck.proof.bmc.search import BmcStatus, Limits, ReplayMismatchError, search
 from oneleader.modelcheck.proof.bmc.settings import iter_settings
+from oneleader.modelcheck.proof.explain.saved_violations import save_violation
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError, z3_version
@@ -80,6 +81,8 @@ def _search_and_report(
         with handle_output_errors():
             print(json.dumps(documents[0] if len(settings) == 1 else documents, indent=2))
     trace = next((trace for trace in map(_get_trace, instances) if trace is not None), None)
+    if trace is not None:
+        save_violation(protocol, trace, context)
     if trace is not None and request.trace is not None:
         save_run(trace, request.trace, request.spec, "the counterexample", is_counterexample=True)
     statuses = [instance.status for instance in instances]

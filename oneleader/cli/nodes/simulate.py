@@ -7,13 +7,21 @@ import math
 import shlex
 from dataclasses import fields, replace
 
+from click import get_current_context
 from click.exceptions import Exit
 
 from oneleader.cli.nodes.excluded_faults import exclude_faults
 from oneleader.cli.nodes.generate import emit
 from oneleader.cli.nodes.validate_trace import show_refusal, with_other
 from oneleader.cli.options.nodes import SimulateOptions
-from oneleader.cli.output.console import fail, handle_output_errors, print_prose, read, resolve_spec, show_trace
+from oneleader.cli.output.console import (
+    fail,
+    handle_output_errors,
+    print_prose,
+    read,
+    resolve_spec,
+    show_trace,
+)
 from oneleader.cli.output.formats import CHART
 from oneleader.cli.output.saved_runs import save_mixed_run, save_run
 from oneleader.cli.shared.distribution import exit_on_cluster_error
@@ -21,6 +29,7 @@ from oneleader.cli.shared.nodes_option import resolve_sizes
 from oneleader.cli.shared.resume import open_run
 from oneleader.cli.shared.simulation_options import parse_cluster_row, parse_given_values, parse_timer_durations
 from oneleader.given_values import convert_for_nodes, describe_given_values
+from oneleader.modelcheck.proof.explain.saved_violations import save_violation
 from oneleader.modelcheck.render.labels import list_property_names
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
 from oneleader.runtime.configuration.durations import DurationError, parse_duration_range
@@ -51,13 +60,8 @@ SPARE_NODES = 2
 """The default number of nodes that may join, in addition to those in the spec's check."""
 DEFAULT_FAULT_PROBABILITY = 0.02
 """The default probability of message loss and of duplication, if the spec's network allows them."""
-
-
-WORLDLY = {
-    *("within", "seconds", "faults", "upgrades", "every", "lasting", "asks"),
-    *("delay", "loss", "duplication", "late", "store", "drift", "cleanup"),
-}
-"""The options that affect a run, and that are therefore needed to reproduce it."""
+NOT_REPEATED = frozenset({"spec", "seed", "runs", "jobs", "on", "trace", "resume", "as_json", "progress"})
+"""The options that select the runs, or that have no effect on one. All others are needed to reproduce a run."""
 
 
 def run(request: SimulateOptions) -> None:
@@ -77,6 +81,8 @@ def run(request: SimulateOptions) -> None:
     with open_run(request, "simulate", protocol.source.sha256) as context:
         with exit_on_cluster_error(request.on):
             result = run_campaign(protocol, files, world, seeds, context, request.on)
+        if mixed is None and result.wrong is not None and result.wrong.trace is not None:
+            save_violation(protocol, result.wrong.trace, context)
         _report_and_exit(protocol, result, mixed, request)
 
 
@@ -196,16 +202,12 @@ def _print_failure(failure: FailingRun, request: SimulateOptions) -> None:
 def _format_reproduction_command(request: SimulateOptions, seed: int) -> str:
     """Return the command line that reproduces the run with this seed."""
     words = ["oneleader", "simulate", str(request.spec), "--seed", str(seed), "--runs", "1"]
+    flags = {parameter.name: parameter.opts[0] for parameter in get_current_context().command.params}
     for option in fields(request):
         value = getattr(request, option.name)
-        if option.name in WORLDLY and value != option.default:
-            words += [f"--{option.name}", str(value)]
-    for timer in request.timers:
-        words += ["--timer", timer]
-    for values in request.given:
-        words += ["--given", values]
-    for assignment in request.begin:
-        words += ["--begin", assignment]
+        if option.name not in NOT_REPEATED and value != option.default:
+            for each in value if isinstance(value, tuple) else (value,):
+                words += [flags[option.name], str(each)]
     return shlex.join(words)
 
 

@@ -9,6 +9,7 @@ from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.outcome import Status, raise_if_interrupted
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
 from oneleader.modelcheck.liveness.models.needs import Need
+from oneleader.modelcheck.proof.explain.saved_violations import save_violation
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.reuse import recall_or_compute
 from oneleader.modelcheck.search.safety.full_links import correct_for_full_link
@@ -67,11 +68,14 @@ def build_size_models(protocol: Protocol, row: Row, sizes: tuple[int, ...], opti
 
 
 def explore_in_row(
-    model: Model, row: Row, options: Options, *, reuse: bool = False, asks_liveness: bool = True
+    protocol: Protocol, model: Model, row: Row, options: Options, *, reuse: bool = False, asks_liveness: bool = True
 ) -> Exploration:
-    """Decide one model of a row as `check` does."""
+    """Decide one model of a row of `protocol` as `check` does, and store a violation for later commands."""
     search = explore(model, options, reuse=reuse, asks_liveness=asks_liveness)
-    return correct_for_full_link(search, Check("compare", (replace(row, sizes=(model.sizes,)),)), options)
+    search = correct_for_full_link(search, Check("compare", (replace(row, sizes=(model.sizes,)),)), options)
+    if search.answer is Answer.VIOLATED and search.trace is not None:
+        save_violation(protocol, search.trace, options.run)
+    return search
 
 
 def name_violation(search: Exploration) -> str:
@@ -81,10 +85,10 @@ def name_violation(search: Exploration) -> str:
     return next((entry.name for entry in search.properties if entry.result is Result.VIOLATED), "")
 
 
-def _explore_confirmed(model: Model, row: Row, options: Options) -> Exploration:
+def _explore_confirmed(protocol: Protocol, model: Model, row: Row, options: Options) -> Exploration:
     """Call `explore`, and wait for its checks even after a liveness violation, because safety has its own result."""
     with defer_checks(options.run) as run:
-        result = explore_in_row(model, row, options.with_run(run))
+        result = explore_in_row(protocol, model, row, options.with_run(run))
         if (result.is_safe or result.answer is Answer.UNKNOWN) and not result.is_interrupted:
             wait_for_checks(run)
     return result
@@ -116,7 +120,7 @@ def _check_models(protocol: Protocol, row: Row, sizes: tuple[int, ...], options:
         share = max(states // len({model.given for model in models}), min(states, budgets.BRIEF_COMPARISON_STATES))
         options = options.with_limits(max_states=share)
     for model in models:
-        explorations.append(_explore_confirmed(model, row, options))
+        explorations.append(_explore_confirmed(protocol, model, row, options))
         if explorations[-1].answer is Answer.VIOLATED or explorations[-1].is_interrupted:
             break
         # With a limit on states, safety is decided in another way. More searches that are cut short would add nothing.

@@ -14,7 +14,7 @@ from oneleader.modelcheck.base.budgets import CHECK_THRESHOLD_STATES
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.outcome import Status, raise_if_interrupted
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
-from oneleader.modelcheck.proof.explain.saved_violations import drop_liveness
+from oneleader.modelcheck.proof.explain.saved_violations import drop_liveness, save_violation
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.report import describe_bounds
 from oneleader.modelcheck.search.models import describe_sizes
@@ -57,13 +57,12 @@ def add_safety(
         KeyboardInterrupt: A search was interrupted.
     """
     row = replace(row, sizes=(sizes,))
-    safety_only = drop_liveness(protocol)
     choice = EngineOptions(reduced_after=CHECK_THRESHOLD_STATES, over_approximates=floods)
     reducing = replace(options, choice=choice, checkpoint_directory=None)
     other_restrictions = format_restrictions(protocol, replace(row, bounds=(), channel=None))
     if widest.steps is None:
         for lower in _list_rising_rows(protocol, row):
-            searches = _search(safety_only, lower, reducing, must_finish=True)
+            searches = _search(protocol, lower, reducing, must_finish=True)
             if searches[-1].outcome is None and lower != row:
                 continue  # The initial state exceeds these bounds.
             if searches[-1].answer is Answer.UNKNOWN:
@@ -76,7 +75,7 @@ def add_safety(
                 break
     if summary.safety is not None:
         return summary
-    return _check_short_runs(summary, safety_only, row, reducing)
+    return _check_short_runs(summary, protocol, row, reducing)
 
 
 def _check_short_runs(summary: CheckSummary, protocol: Protocol, row: Row, options: Options) -> CheckSummary:
@@ -100,7 +99,7 @@ def search_briefly(protocol: Protocol, row: Row, sizes: tuple[int, ...], options
     )
     searches = []
     for model in models:
-        searches.append(last := explore_in_row(model, row, options, asks_liveness=False))
+        searches.append(last := explore_in_row(protocol, model, row, options, asks_liveness=False))
         raise_if_interrupted(last)
         if last.answer is Answer.VIOLATED:
             return _report_violation(replace(UNCHECKED, engine=last.engine), last)
@@ -128,6 +127,8 @@ def refute(protocol: Protocol, row: Row, options: Options) -> tuple[Trace | None
     entries = [entry for entry in runner.agenda.record.entries if not entry.model.for_proofs]
     found = (*(entry.result for entry in runner.agenda.record.entries), runner.agenda.walks.beyond)
     trace = next((item.trace for item in found if item is not None and item.trace is not None), None)
+    if trace is not None:
+        save_violation(protocol, trace, options.run)
     return trace, trace is None and not protocol.timed and all(entry.is_safe for entry in entries)
 
 
@@ -138,7 +139,7 @@ def try_other_founders(
     others = {own.founders: own for check in reversed(protocol.checks) for own in reversed(check.rows)}
     for own in (own for founders, own in others.items() if founders != row.founders):
         plain = replace(options, checkpoint_directory=None)
-        last = _search(drop_liveness(protocol), replace(own, sizes=(sizes,)), plain, must_finish=False)[-1]
+        last = _search(protocol, replace(own, sizes=(sizes,)), plain, must_finish=False)[-1]
         if last.answer is Answer.VIOLATED:
             return replace(_report_violation(summary, last), reason=f"{last.reason}, with {describe_sizes(last.model)}")
     return summary
@@ -166,8 +167,9 @@ def _list_rising_rows(protocol: Protocol, row: Row) -> Iterator[Row]:
 
 
 def _search(protocol: Protocol, row: Row, options: Options, *, must_finish: bool) -> list[Exploration]:
-    """Search the models of a row up to the first violation, or if they `must_finish`, up to the first that does not."""
-    models = [model for model in plan_models(protocol, Check("compare", (row,)), options) if not model.for_proofs]
+    """Search a row for safety, up to the first violation or, if its models `must_finish`, the first that does not."""
+    planned = plan_models(drop_liveness(protocol), Check("compare", (row,)), options)
+    models = [model for model in planned if not model.for_proofs]
     states = budgets.COMPARISON_STATES * (
         budgets.UNREDUCED_COMPARISON_FACTOR if must_finish and not steps_commute(models[0]) else 1
     )
@@ -176,7 +178,7 @@ def _search(protocol: Protocol, row: Row, options: Options, *, must_finish: bool
     options = replace(options, choice=replace(options.choice, shortening_words=0))
     searches = []
     for model in models:
-        searches.append(explore_in_row(model, row, options, reuse=is_reuse_enabled()))
+        searches.append(explore_in_row(protocol, model, row, options, reuse=is_reuse_enabled()))
         raise_if_interrupted(searches[-1])
         if searches[-1].answer is Answer.VIOLATED or (must_finish and searches[-1].answer is Answer.UNKNOWN):
             break

@@ -150,7 +150,8 @@ def test_edit_that_excludes_the_last_counterexample_passes(claim, old, new, tmp_
         result = run_cli("check", "my.elect", cwd=tmp_path)
         assert result.returncode == status
     assert ("still fails" in result.stderr) == old.startswith("quick")
-    assert not may_have_violations(api.parse(edited), DEFAULT_RUN)
+    # A row that excludes a fault does not make the spec safe under it, so the run stays for the other commands.
+    assert may_have_violations(api.parse(edited), DEFAULT_RUN) == claim.startswith("safety")
 
 
 def test_run_with_founders_that_no_check_has_is_left_to_the_other_commands():
