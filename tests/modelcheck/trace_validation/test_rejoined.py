@@ -22,7 +22,9 @@ def traces(tmp_path_factory):
     directory = tmp_path_factory.mktemp("rejoined")
 
     async def main():
-        async with open_cluster(directory, trace=directory / "{node}.ndjson", **{"tokens-above": 100}) as cluster:
+        async with open_cluster(
+            directory, trace=directory / "{node}.ndjson", bootstrap="all", **{"tokens-above": 100}
+        ) as cluster:
             await cluster.start_all()
             await wait_until_all_follow(cluster)
             await restart_with(cluster, directory, {"node1": {}})
