@@ -47,6 +47,7 @@ from oneleader.spec.lowering.resizing import find_sized_index, resize_rows
 from oneleader.spec.protocol import Check, PropertyKind, Protocol
 
 USUAL_SIZES = (3, 4, 5)
+NEEDED_PROOF_FACTOR = 3
 SLOW_MESSAGES = "a message that takes longer than its `delay`, which no node can enforce"
 
 
@@ -245,13 +246,11 @@ def _collect(
         if cluster not in known.tried and search(subject, cluster, seconds):
             checked.add(cluster)
     standard = _list_refining_sizes(protocol, subject, run)
-    # The search for an invariant about application data rarely ends in time, and the election itself is proved.
-    # The same holds for changing members, where a theorem gives only the standard properties.
-    is_hopeless = (standard and has_data_property(subject)) or _has_founders(subject)
-    proof_seconds = 0.0 if is_hopeless else budgets.GENERATION_PROOF_SECONDS
+    findings = _Findings(checked=frozenset(checked), standard=frozenset(standard))
     run.report("proving the safety properties")
-    proved = prove_sizes(subject, _list_proof_sizes(subject, candidates), run, proof_seconds)
-    findings = _Findings(frozenset(proved), frozenset(checked), frozenset(standard))
+    seconds = _choose_proof_seconds(subject, findings, candidates)
+    proved = prove_sizes(subject, _list_proof_sizes(subject, candidates), run, seconds)
+    findings = replace(findings, proved=frozenset(proved))
     for cluster in candidates.checks:
         if not findings.is_safe(cluster) and cluster not in (first, *known.tried) and search(subject, cluster, brief):
             findings = replace(findings, checked=findings.checked | {cluster})
@@ -270,11 +269,20 @@ def _collect(
     return findings
 
 
+def _choose_proof_seconds(subject: Protocol, findings: _Findings, candidates: Candidates) -> float:
+    """Return the CPU time of the search for an invariant, which is longest if a usual size depends on it."""
+    # That search rarely succeeds for changing members or for application data, whose elections have other proofs.
+    if _has_founders(subject) or (findings.standard and has_data_property(subject)):
+        return 0.0
+    is_needed = not all(map(findings.may_start, candidates.checks))
+    return budgets.GENERATION_PROOF_SECONDS * (NEEDED_PROOF_FACTOR if is_needed else 1)
+
+
 def _list_refining_sizes(protocol: Protocol, subject: Protocol, run: RunContext) -> set[Counts]:
     """Return the sizes at which every step is one of the election for which rejoining proves one leader per term."""
     results = {result.guarantee: result for result in prove_guarantees(protocol, with_models=False, jobs=run.jobs)}
     needed = [Guarantee.REJOIN]
-    if subject.leader is not None and subject.leader.exclusion is not None and protocol.timed:
+    if list_exclusions(subject):
         needed.append(Guarantee.EXCLUSIVE)
     if any(guarantee not in results or results[guarantee].unmet for guarantee in needed):
         return set()
@@ -290,7 +298,8 @@ def omit_own_claims(subject: Protocol) -> Protocol:
     """Return the spec with only its standard properties and one leader at a time. Without a leader, it has none."""
     if subject.leader is None:
         return subject
-    own = [claim for claim in subject.properties if claim.name != subject.leader.exclusion]
+    exclusions = list_exclusions(subject)
+    own = [claim for claim in subject.properties if claim.name not in exclusions]
     if _has_founders(subject):  # The theorem about changing members covers neither `elected by` nor any clause.
         return omit_voters(omit_claims(subject, [claim.name for claim in own]))
     names = [claim.name for claim in own if claim.kind in (PropertyKind.SAFETY, PropertyKind.STEP)]

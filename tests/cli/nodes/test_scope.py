@@ -190,6 +190,12 @@ def test_built_in_specs_that_skip_the_proof_have_one_leader_per_term(name):
     assert prove_sizes(scoping.omit_own_claims(protocol), [], make_plain_run(1), 600.0) == {(None,)}
 
 
+def test_one_leader_at_a_time_in_the_words_of_the_spec_counts_as_standard():
+    claims = "safety alone: size({w in worker if w.leads}) <= 1\nsafety few at server: last <= 2"
+    subject = remove_delay_limit(api.parse(write_lease(counts_from_request=True, more=claims)))
+    assert [claim.name for claim in scoping.omit_own_claims(subject).properties] == ["alone"]
+
+
 def write_upgrade(folder, old, new):
     (folder / "old.elect").write_text(old)
     (folder / "new.elect").write_text(new)
