@@ -27,6 +27,8 @@ LISTED_TABLE = "members"
 """The table that one variable sets. Each entry of another has its own variable, such as `ONELEADER_TIMERS_ELECTION`."""
 MAX_CHARACTERS = 10_000_000
 """The maximum length of a file. Anything longer is no configuration, and may be an endless device."""
+MIN_SIMILARITY = 0.8
+"""How similar an unknown variable must be to a setting to count as a misspelling of it."""
 BOOLEANS = {"true": True, "false": False, "1": True, "0": False}
 
 
@@ -102,11 +104,26 @@ def read_environment(schema: type[msgspec.Struct]) -> tuple[dict[str, Any], list
             document.setdefault(table, {})[entry] = _parse_constants(variable, text) if table == "given" else text
         elif table in tables:
             raise ConfigError(f"{variable}: set each entry in a variable of its own, named {variable}_NAME")
-        elif matches := get_close_matches(name, keys_by_name, 1, cutoff=0.8):
-            raise ConfigError(f"unknown variable {variable}; did you mean {PREFIX}{matches[0]}?")
+        elif table == LISTED_TABLE:
+            raise ConfigError(
+                f"{variable}: a member has no variable of its own; list all members in the file, or in "
+                f"{PREFIX}{LISTED_TABLE.upper()} as NAME=HOST:PORT,..."
+            )
+        elif (intended := _correct_name(name, keys_by_name, tables)) is not None:
+            raise ConfigError(f"unknown variable {variable}; did you mean {PREFIX}{intended}?")
         else:
             warnings.append(f"the environment variable {variable} is not a setting of a node, and has no effect")
     return document, warnings
+
+
+def _correct_name(name: str, keys: Collection[str], tables: Collection[str]) -> str | None:
+    """Return the name of a variable, without the prefix, of which `name` looks like a misspelling, or None."""
+    if matches := get_close_matches(name.upper(), keys, 1, cutoff=MIN_SIMILARITY):
+        return matches[0]
+    table, _, entry = name.lower().partition("_")
+    for match in get_close_matches(table, [*tables, LISTED_TABLE], 1, cutoff=MIN_SIMILARITY):
+        return (match if match == LISTED_TABLE else f"{match}_{entry or 'name'}").upper()
+    return None
 
 
 def merge_variables(document: Mapping[str, Any], variables: Mapping[str, Any], table: str = "") -> dict[str, Any]:

@@ -66,6 +66,10 @@ def test_variables_add_to_a_file(file, set_variables):
         ("STATE", "variable ONELEADER_STATE;"),
         ("TIMERS_ELECTION", "variable ONELEADER_TIMERS_ELECTION;"),
         ("TOKENS_ABOV", "did you mean ONELEADER_TOKENS_ABOVE"),
+        ("TIMER_ELECTION", "did you mean ONELEADER_TIMERS_ELECTION"),
+        ("TIMER", "did you mean ONELEADER_TIMERS_NAME"),
+        ("MEMBERS_NODE2", "in ONELEADER_MEMBERS as"),
+        ("MEMBER_NODE2", r"did you mean ONELEADER_MEMBERS\?"),
         ("INSECURE", "with the ONELEADER_"),
     ],
 )
