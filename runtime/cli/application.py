@@ -13,7 +13,7 @@ from typing import Any
 import msgspec
 
 from oneleader.runtime.base.terminal import print_fitted
-from oneleader.runtime.cli.watching import choose_interval, keep_changes, read_replies
+from oneleader.runtime.cli.watching import choose_interval, is_silent, keep_changes, read_replies
 from oneleader.runtime.configuration.durations import DurationError, parse_duration
 from oneleader.runtime.configuration.reading import ConfigError, Settings, load_settings
 from oneleader.runtime.hosting.services.application import (
@@ -117,7 +117,7 @@ def send_request(
         settings = load_settings(options.config, processes, options.node)
         if is_plain := request == WatchRequest():
             request = WatchRequest(interval=choose_interval(settings, processes[settings.me.kind]))
-        text, status = _exchange(settings, msgspec.json.encode(request), on_success, shows_only_changes=is_plain)
+        text, status = _exchange(settings, request, on_success, shows_only_changes=is_plain)
     except (ConfigError, OverflowError, UnicodeError) as problem:
         text, status = str(problem), REFUSED
     except KeyboardInterrupt:
@@ -128,10 +128,10 @@ def send_request(
 
 
 def _exchange(
-    settings: Settings, request: bytes, on_success: OnSuccess, *, shows_only_changes: bool
+    settings: Settings, request: msgspec.Struct, on_success: OnSuccess, *, shows_only_changes: bool
 ) -> tuple[str, int]:
     """Send a request and print any snapshots. Return the text and the status of the reply."""
-    if len(request) > MAX_REQUEST_BYTES:
+    if len(line := msgspec.json.encode(request)) > MAX_REQUEST_BYTES:
         return REQUEST_TOO_LONG, REFUSED
     try:
         connection = connect_to_node(Path(settings.config.state))
@@ -140,7 +140,9 @@ def _exchange(
         status = REFUSED if isinstance(problem, PermissionError) else NOT_PARTICIPATING
         return f"cannot reach a running node at {settings.config.state}: {reason}", status
     with connection, contextlib.suppress(ConnectionError, msgspec.DecodeError):
-        connection.sendall(request + b"\n")
+        connection.sendall(line + b"\n")
+        if isinstance(request, WatchRequest) and is_silent(connection):
+            print_fitted(f"{settings.me} does not answer, and may be paused or stuck; still waiting", sys.stderr)
         replies = read_replies(connection)
         for reply in keep_changes(replies) if shows_only_changes else replies:
             if "status" in reply:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import select
 import socket
 import time
 from collections.abc import Iterable, Iterator
@@ -19,6 +20,7 @@ Reply = dict[str, Any]
 EXPIRY_FIELDS: Final = ("seconds_left", "expires_at")
 LINES_PER_LEASE: Final = 6
 LONGEST_INTERVAL_SECONDS: Final = 0.25
+FIRST_REPLY_SECONDS: Final = 2.0
 READ_BYTES: Final = 64 * 1024
 
 
@@ -27,6 +29,11 @@ def choose_interval(settings: Settings, process: Process[Any, Any]) -> float:
     names = process.until, process.confirmation and process.confirmation.within
     lease = min((timer.shortest for name, timer in settings.timers.items() if name in names), default=math.inf)
     return max(MIN_INTERVAL_SECONDS, min(lease / LINES_PER_LEASE, LONGEST_INTERVAL_SECONDS))
+
+
+def is_silent(connection: socket.socket) -> bool:
+    """Wait for the first reply, and return whether it is overdue. A paused node still accepts connections."""
+    return not select.select([connection], [], [], FIRST_REPLY_SECONDS)[0]
 
 
 def read_replies(connection: socket.socket) -> Iterator[Reply]:
