@@ -96,6 +96,8 @@ class Leaders:
         """A deadline, and why this node started an election. A win after the deadline belongs to a later election."""
         self._stepped_down: tuple[Name, int] | None = None
         """The leader and token that last stepped down. Peers that have not heard this yet may still relay them."""
+        self._died: tuple[Name, float] | None = None
+        """The leader that last went down, and until when its peers may still relay what it said before."""
 
     def get_leader(self) -> Leader | None:
         """Return the current leader, if one is known. Safe to call from any thread."""
@@ -144,6 +146,7 @@ class Leaders:
     def record_death(self, peer: Name) -> None:
         """Record that the process of `peer` has died."""
         if self._known is not None and self._known.who == peer:
+            self._died = peer, self._clock() + RELAY_FRESHNESS_SECONDS
             self._clear_leader(f"{peer} went down")
 
     def record_timeout(self, timer: Timer) -> None:
@@ -183,7 +186,9 @@ class Leaders:
     def _handle_announcement(self, who: Name, token: int, note: LeaderNote | FollowerNote, *, itself: bool) -> None:
         """Handle an announcement that `who` is leader. `itself` is true if it came directly from that node."""
         known = self._known
-        if not itself and (who == self._me or (who, token) == self._stepped_down):
+        has_just_died = self._died is not None and self._died[0] == who and self._clock() <= self._died[1]
+        is_stale = (who, token) == self._stepped_down or (has_just_died and token <= self._highest_token)
+        if not itself and (who == self._me or is_stale):
             return
         if known is not None and (known.who, known.token) == (who, token):
             known.heard = self._clock()
@@ -202,6 +207,7 @@ class Leaders:
         self._known = self._last = _KnownLeader(who, token, since, now, direct)
         self._highest_token = max(self._highest_token, token)
         self._why, self._campaign_reason, self._stepped_down = why, None, None
+        self._died = None
         self.missed_since = None
         self._record_change(f"{who} is the leader of {self._cluster} (token {token}): {why}")
 

@@ -84,6 +84,17 @@ def test_reason_names_leader_that_disconnected_or_stopped(cluster: Cluster) -> N
     assert cluster.nodes[THREE].record_own_leadership(6).why == "node1 was stopped"
 
 
+def test_relay_revives_a_dead_leader_only_if_it_was_heard_later(cluster: Cluster) -> None:
+    cluster.nodes[TWO].record_death(ONE)
+    cluster.after(0.3)
+    cluster.write(THREE, cluster.nodes[THREE].get_periodic_note())
+    assert cluster.nodes[TWO].get_leader() is None
+    cluster.after(2.0)
+    cluster.nodes[THREE].handle_note(ONE, LeaderNote(4, 2.3, ""))
+    cluster.write(THREE, cluster.nodes[THREE].get_periodic_note())
+    assert cluster.nodes[TWO].get_leader_name() == "node1"
+
+
 def test_old_failed_election_is_not_given_as_reason(cluster: Cluster) -> None:
     cluster.after(0.4)
     cluster.nodes[TWO].record_timeout(ELECTION)
