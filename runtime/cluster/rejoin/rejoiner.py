@@ -100,6 +100,9 @@ class Rejoiner:
         self._state = machine.State(registry.birth or 0, {number: Peer(self._draw_nonce()) for number in self._peers})
         self._began_at = self._warn_at = self._notice_ends_at = 0.0
         self._retry: Call | None = None
+        self._witness = settings.me
+        """The node that found this node's state to be lost or old."""
+        self._logged_births: dict[Name, int] = {}
         self._may_be_backup = registry.promises.is_stored
         self._vouches_from = math.inf
         """When the node starts to answer in round 2. Until then, it may be about to find that its own state is lost."""
@@ -145,6 +148,7 @@ class Rejoiner:
         me, path = self._settings.me, self._settings.config.state
         cause = "was lost" if witness == me else f"is new or old: {witness} remembers another state"
         log.warning("%s is rejoining the cluster, because %s %s", me, path, cause)
+        self._witness = witness
         self._began_at = self._loop.time()
         self._warn_at = self._began_at + FIRST_WARNING_SECONDS
         self._incarnate(witness, known_birth)
@@ -214,6 +218,9 @@ class Rejoiner:
             self._state, sender.number, question, self._abstainer.get_term(), promise, self._draw_nonce()
         )
         self._adopt(state, sender)
+        if self._logged_births.get(sender) != question.birth:
+            self._logged_births[sender] = question.birth
+            log.info("%s has a new or old state file, and does not vote until it has rejoined; see its log", sender)
         may_vouch = self._loop.time() >= self._vouches_from and not self._replica.is_suspended
         if reply is not None and (question.round == 1 or may_vouch):
             if (codec := self.restoration.codec) is not None:
@@ -308,10 +315,18 @@ class Rejoiner:
         else:
             reason = (
                 f"{self._settings.me} is rejoining, and needs more answers from members that have kept their state, so "
-                f"that every quorum includes one. {details}. If too few have kept it, "
+                f"that every quorum includes one. {details}. {self._explain_cause()}If too few have kept it, "
                 f"{self._advise_start_over(progress)}"
             )
         return RejoinStatus(progress.round, tuple(map(str, missing)), reason)
+
+    def _explain_cause(self) -> str:
+        if self._witness == self._settings.me:
+            return ""
+        return (
+            f"{self._witness} remembers another state of {self._settings.me}. A member that is rejoining counts as "
+            "having lost its state, even if it has a backup or its original volume, and no restart changes that. "
+        )
 
     def _advise_start_over(self, progress: Progress) -> str:
         config, term = self._settings.config, max(progress.term, self._abstainer.get_term())

@@ -138,6 +138,32 @@ def test_advice_on_starting_over_has_a_floor_only_if_the_term_is_ahead_of_the_cl
     assert (str(token + rejoiner.TERM_MARGIN) in reason) == bool(error)
 
 
+def test_disks_that_return_on_some_hosts_stop_the_cluster_until_it_starts_over(caplog):
+    cluster = create()
+    elect(cluster)
+    cluster.swap_disks()
+    cluster.start_all()
+    token = elect(cluster)
+    cluster.close()
+    for name in NAMES[:2]:
+        member = cluster.members[name]
+        member.disk.fields = member.disk.before = member.unmounted_fields
+    with caplog.at_level("INFO", "oneleader"):
+        cluster.start_all()
+        cluster.run(5)
+    assert not cluster.confirmed_leaders()
+    for name in NAMES[:2]:
+        reason = cluster.members[name].guard.parts.rejoiner.describe().reason
+        assert "node3 remembers" in reason
+        assert "start over" in reason
+        assert any(message.startswith(f"{name} has a new or old state") for message in caplog.messages)
+    cluster.close()
+    for member in cluster.members.values():
+        member.disk.fields = member.disk.before = {}
+    cluster.start_all()
+    assert elect(cluster) > token
+
+
 def test_rolling_restart_of_the_followers_keeps_the_leader_and_its_token():
     cluster = create(5)
     elect(cluster)
