@@ -121,7 +121,9 @@ def test_removal_of_an_unknown_node_is_refused_but_a_repeated_removal_succeeds(f
     async def procedure(hosts):
         leader, _, member = await hosts.found()
         assert await hosts.run("members", leader, "remove", "node7") == 2
-        assert "node7" in capsys.readouterr().err
+        output = capsys.readouterr()
+        assert "node7" in output.err
+        assert "will be" not in output.out
         for _ in range(2):
             assert await hosts.run("members", leader, "remove", member) == 0
 
