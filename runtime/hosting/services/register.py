@@ -45,12 +45,19 @@ async def handle_register_request(node: Node, fields: dict[str, Any]) -> dict[st
     except ValueError as problem:
         return {"text": str(problem), "status": REFUSED}
     except NotLeaderError as problem:
-        return {"text": str(problem), "status": NOT_PARTICIPATING}
+        return {"text": f"{problem}; {_describe_leadership(node)}", "status": NOT_PARTICIPATING}
     except RefusedError as problem:
         return {"text": str(problem), "status": NOT_ENABLED}
     except OutcomeUnknownError as problem:
         return {"text": str(problem), "status": FAILED}
     return {"text": f"version {version} is committed", "status": DONE, "version": str(version)}
+
+
+def _describe_leadership(node: Node) -> str:
+    """Say which node leads, or else what this one is waiting for."""
+    if (leader := node.announcer.leader()) is not None:
+        return f"{leader.node} leads with token {leader.token}"
+    return node.assess_readiness().reason
 
 
 def _parse_value(value: object) -> object:

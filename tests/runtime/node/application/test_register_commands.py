@@ -82,6 +82,8 @@ def test_statuses_tell_the_outcome_and_the_value_moves_to_other_members(tmp_path
         assert old.call(leader, "write", 1, "--token", int(token) + 1).returncode == 4
         saved = json.loads(old.call(leader, "read", "--json").stdout)
         assert saved == {"token": token, "entry": {"version": "1", "value": str(CURSOR)}}
+        (follower,) = set(old.directories) - {leader}
+        eventually(lambda: f"{leader.name} leads" in request(follower, read=True)["text"], "the name of the leader")
         old.processes[1 - old.directories.index(leader)].kill()
         assert request(leader, write=[saved["entry"]["value"]], token=token)["status"] == 1
     with (new := Hosts(tmp_path / "new", register_packages, 3, "tokens-above = 1000000")).run("node.toml"):
@@ -89,6 +91,14 @@ def test_statuses_tell_the_outcome_and_the_value_moves_to_other_members(tmp_path
         assert new.call(leader, "write", "--token", token, "--version", 0, saved["entry"]["value"]).returncode == 0
     with new.run("node.toml"):
         assert new.call(new.find_leader()[0], "read").stdout == f"{CURSOR}\n"
+
+
+def test_read_before_init_names_that_command(tmp_path, register_packages):
+    hosts = Hosts(tmp_path, register_packages, 1)
+    config = hosts.directories[0] / "node.toml"
+    config.write_text(config.read_text().replace('"disposable"', '"command"'))
+    with hosts.run("node.toml"):
+        eventually(lambda: "`init`" in hosts.call(config.parent, "read").stderr, "the advice to run `init`")
 
 
 def test_shell_worker_repeats_nothing_after_a_planned_handover(tmp_path, register_packages):
