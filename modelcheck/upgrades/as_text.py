@@ -160,7 +160,7 @@ def explain_answer(upgrade: Upgrade, old: str, new: str) -> Iterator[str]:
         yield upgrade.disjoint_quorums
         yield "if your cluster has another size, pass it with --nodes; otherwise exclude this case with `assume`"
     elif upgrade.is_restart_only and not upgrade.is_cause_open:
-        yield from _describe_restart_result(upgrade.rolling, old, new)
+        yield from _describe_restart_result(upgrade.rolling, old, new, upgrade.unaccepted)
         if get_violated_property(upgrade.rolling) not in ("", SOMEBODY_CAN_LEAD):
             yield from map(_suggest_begin, _find_reset_variables(upgrade, upgrade.rolling)[:1])
     elif upgrade.violated_scenario is not None:
@@ -306,7 +306,7 @@ def _describe_violation(upgrade: Upgrade, failing: ScenarioResult, old: str, new
         yield f"it is unknown whether {old} has this violation even without an upgrade"
         return
     if upgrade.stopped is not None:
-        yield from _describe_restart_result(upgrade.stopped, old, new)
+        yield from _describe_restart_result(upgrade.stopped, old, new, upgrade.unaccepted)
     elif failing is upgrade.rolling:
         yield "a full-cluster restart can be checked only for specs with one process type"
     if name != SOMEBODY_CAN_LEAD and (names := _find_reset_variables(upgrade, failing)):
@@ -322,9 +322,11 @@ def _name_file(name: str, protocol: Protocol) -> str:
     return quote_path(name if name in list_builtin_specs() else protocol.source.name)
 
 
-def _describe_restart_result(stopped: ScenarioResult, old: str, new: str) -> Iterator[str]:
+def _describe_restart_result(stopped: ScenarioResult, old: str, new: str, unaccepted: tuple[str, ...]) -> Iterator[str]:
     succession = stopped.mixed.succession
     match stopped.answer:
+        case Answer.HOLDS if unaccepted:
+            yield f"a full-cluster restart preserves the order of tokens, but also discards {_quote_names(unaccepted)}"
         case Answer.HOLDS:
             yield f"a full-cluster restart is safe and preserves the order of tokens{format_condition(stopped.needs)}:"
             yield (

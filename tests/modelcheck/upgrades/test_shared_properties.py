@@ -68,6 +68,11 @@ def test_stored_value_is_discarded_only_if_its_variable_is_named(run, command, t
     assert not calls_rollback_safe(accepted)
 
 
+def test_restart_that_discards_a_value_has_steps_only_once_the_loss_is_accepted(run):
+    results = [run(SPEC, *UPGRADE, "--stop", *options) for options in ((), ("--discard", "stored"))]
+    assert [(item.returncode, "--upgrades" in item.stdout) for item in results] == [(VIOLATED, False), (HOLDS, True)]
+
+
 def calls_rollback_safe(result):
     return "rollback is safe" in result.stdout or "safe for a rolling upgrade and rollback" in result.stdout
 
