@@ -208,7 +208,7 @@ def _require_safety_within_delay(
     assert vetting.real is not None
     if violation.cluster not in vetting.tried and (check := candidates.checks.get(violation.cluster)) is not None:
         try:
-            search_cluster(vetting.real, check, run, budgets.GENERATION_CHECK_SECONDS)
+            search_cluster(vetting.real, check, run.quiet(), budgets.GENERATION_CHECK_SECONDS)
         except SafetyViolationError as plain:
             raise _refuse(protocol, spec, vetting.real, plain, candidates, run) from None
 
@@ -234,7 +234,9 @@ def _collect(
         run.report(f"checking {_describe(protocol, cluster)}")
         is_requested = candidates.is_requested and cluster in candidates.required and cpu_seconds > brief
         try:
-            return search_cluster(variant, candidates.checks[cluster], run, math.inf if is_requested else cpu_seconds)
+            return search_cluster(
+                variant, candidates.checks[cluster], run.quiet(), math.inf if is_requested else cpu_seconds
+            )
         except SpecError:  # A usual size may be impossible, for example with too few distinct constants.
             if cluster in (first, *candidates.required):
                 raise
@@ -249,7 +251,7 @@ def _collect(
     findings = _Findings(checked=frozenset(checked), standard=frozenset(standard))
     run.report("proving the safety properties")
     seconds = _choose_proof_seconds(subject, findings, candidates)
-    proved = prove_sizes(subject, _list_proof_sizes(subject, candidates), run, seconds)
+    proved = prove_sizes(subject, _list_proof_sizes(subject, candidates), run.quiet(), seconds)
     findings = replace(findings, proved=frozenset(proved))
     for cluster in candidates.checks:
         if not findings.is_safe(cluster) and cluster not in (first, *known.tried) and search(subject, cluster, brief):
@@ -261,7 +263,9 @@ def _collect(
     reduced = omit_own_claims(subject)
     is_open = _has_founders(subject) or not all(map(findings.may_start, candidates.checks))
     if reduced is not subject and is_open and expand_size(subject, None) not in findings.proved:
-        proved = prove_sizes(reduced, _list_proof_sizes(subject, candidates), run, budgets.GENERATION_PROOF_SECONDS)
+        run.report("proving one leader per term")
+        sizes = _list_proof_sizes(subject, candidates)
+        proved = prove_sizes(reduced, sizes, run.quiet(), budgets.GENERATION_PROOF_SECONDS)
         findings = replace(findings, standard=findings.standard | proved)
     for cluster in candidates.required:
         if not findings.may_start(cluster) and search(subject, cluster, budgets.GENERATION_REQUIRED_SECONDS):
@@ -274,6 +278,8 @@ def _choose_proof_seconds(subject: Protocol, findings: _Findings, candidates: Ca
     # That search rarely succeeds for changing members or for application data, whose elections have other proofs.
     if _has_founders(subject) or (findings.standard and has_data_property(subject)):
         return 0.0
+    if candidates.is_requested and not all(map(findings.may_start, candidates.required)):
+        return budgets.GENERATION_REQUIRED_SECONDS  # The alternative is a search that may never end.
     is_needed = not all(map(findings.may_start, candidates.checks))
     return budgets.GENERATION_PROOF_SECONDS * (NEEDED_PROOF_FACTOR if is_needed else 1)
 

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
 
 from click.exceptions import Exit
@@ -35,6 +36,7 @@ from oneleader.cli.shared.resume import keep_results
 from oneleader.codegen.deployment.files import list_groups
 from oneleader.codegen.python.package import Follows
 from oneleader.codegen.python.wheel import Wheel, wheel_name, wheel_version
+from oneleader.modelcheck.base.run import make_plain_run
 from oneleader.modelcheck.search.models import list_sizes
 from oneleader.outputs import kinds
 from oneleader.runtime.coordination import SERVICE
@@ -45,6 +47,7 @@ from oneleader.spec.protocol import Protocol
 
 EXIT_UNKNOWN = 3
 PROVING_EQUIVALENCE = "proving the generated code equivalent to the spec"
+ESTABLISHING_SCOPE = "establishing the sizes at which a node may start"
 NOTHING_WRITTEN = "nothing was written"
 ONLY_WRITTEN = "is complete, but the guarantees of the runtime are not proved for this spec"
 PROVING_GUARANTEES = "proving the guarantees of the runtime for this spec"
@@ -88,11 +91,13 @@ def run(request: GenerateOptions) -> None:
 
 
 @contextmanager
-def announce(request: GenerateOptions | BundleOptions, activity: str, known: Sequence[str] = ()) -> Iterator[None]:
-    """Show an activity as the command's progress during the block. Ctrl-C prints the `known` results."""
+def announce(
+    request: GenerateOptions | BundleOptions, activity: str, known: Sequence[str] = ()
+) -> Iterator[Callable[[str], None]]:
+    """Show an activity as the command's progress, and yield the function that updates it. Ctrl-C prints `known`."""
     with print_if_interrupted(known), progress_line(False if request.quiet else request.progress) as report:
         report(activity)
-        yield
+        yield report
 
 
 @contextmanager
@@ -122,8 +127,9 @@ def vet_spec(
     known = [*startup, *vetting.warnings]
     scope = make_unchecked_scope(protocol)
     if request.refuse_unsafe:
-        with announce(request, "establishing the sizes at which a node may start", known=[*known, NOTHING_WRITTEN]):
-            scope = establish_scope_or_exit(protocol, request.spec, vetting, candidates, request.jobs)
+        with announce(request, ESTABLISHING_SCOPE, known=[*known, NOTHING_WRITTEN]) as report:
+            context = replace(make_plain_run(request.jobs), report=report)
+            scope = establish_scope_or_exit(protocol, request.spec, vetting, candidates, context)
     with print_if_interrupted([*known, NOTHING_WRITTEN]):
         sizes = resolve_deployed_sizes(protocol, request.nodes) if request.upgrades else ()
         predecessor = verify_upgrade(request, protocol, tuple(dict.fromkeys((*sizes, *candidates.required))))

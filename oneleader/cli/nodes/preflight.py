@@ -13,7 +13,7 @@ from oneleader.api.errors import InputError, UndecidedSpecError, UnsafeSpecError
 from oneleader.api.scoping import Candidates, establish_scope
 from oneleader.api.vetting import Vetting, vet
 from oneleader.cli.output.console import exit_on_error, print_prose
-from oneleader.modelcheck.base.run import make_plain_run
+from oneleader.modelcheck.base.run import RunContext, make_plain_run
 from oneleader.modelcheck.search.table import Table
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.runtime.protocol.scope import PackageScope
@@ -54,12 +54,12 @@ def vet_or_exit(
 
 
 def establish_scope_or_exit(
-    protocol: Protocol, spec: Path | str, vetting: Vetting, candidates: Candidates, jobs: int | None = None
+    protocol: Protocol, spec: Path | str, vetting: Vetting, candidates: Candidates, run: RunContext
 ) -> PackageScope:
     """Return the scope of a package. Exit with status 1 if the spec is violated, and with 3 if it is undecided."""
     with exit_on_error():
         try:
-            return establish_scope(protocol, str(spec), vetting, candidates, make_plain_run(jobs))
+            return establish_scope(protocol, str(spec), vetting, candidates, run)
         except (UnsafeSpecError, UndecidedSpecError) as error:
             print_prose(f"oneleader: no node was built, because {error}", file=sys.stderr)
             raise Exit(EXIT_STATUS[Answer.VIOLATED if isinstance(error, UnsafeSpecError) else Answer.UNKNOWN]) from None

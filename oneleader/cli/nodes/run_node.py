@@ -23,7 +23,7 @@ from oneleader.cli.output.console import exit_on_error, fail, name_flag, read
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.package import generate_package
 from oneleader.codegen.python.vendored import vendor_runtime
-from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.base.run import DEFAULT_RUN, make_plain_run
 from oneleader.modelcheck.proof.explain.saved_violations import load_violation
 from oneleader.modelcheck.search.models import list_sizes
 from oneleader.runtime.configuration.errors import ConfigError
@@ -160,7 +160,9 @@ def get_cached_package(
 def _establish_scope(protocol: Protocol, spec: Path | str, deployed: Sequence[tuple[int, ...]]) -> PackageScope:
     unchecked = [sizes for sizes in deployed if sizes not in list_sizes(protocol.checks)]
     vetting = vet_or_exit(protocol, spec, deployed=unchecked)
-    scope = establish_scope_or_exit(protocol, spec, vetting, choose_candidates(protocol, (), deployed))
+    scope = establish_scope_or_exit(
+        protocol, spec, vetting, choose_candidates(protocol, (), deployed), make_plain_run(None)
+    )
     print_warnings(vetting.warnings)
     return scope
 
