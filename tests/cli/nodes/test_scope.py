@@ -190,6 +190,17 @@ def test_built_in_specs_that_skip_the_proof_have_one_leader_per_term(name):
     assert prove_sizes(scoping.omit_own_claims(protocol), [], make_plain_run(1), 600.0) == {(None,)}
 
 
+@pytest.mark.usefixtures("without_proofs")
+@pytest.mark.parametrize(("line", "status"), [("", 2), ("exclusive = false", 0)])
+def test_report_refuses_a_configuration_that_the_package_would_refuse(line, status, tmp_path):
+    (tmp_path / "mine.elect").write_text(write_lease(counts_from_request=False))
+    members = 'members = ["server1=127.0.0.1:1", "worker1=127.0.0.1:2", "worker2=127.0.0.1:3"]'
+    (tmp_path / "node.toml").write_text(f'cluster = "c"\nstate = "{{node}}.db"\n{line}\n{members}\n')
+    options = "--config", "node.toml", "--nodes", "2", "--search-time", "1e-9", "--out", "report.html"
+    assert run_cli("report", "mine.elect", *options, cwd=tmp_path).returncode == status
+    assert (tmp_path / "report.html").exists() == (status == 0)
+
+
 def test_one_leader_at_a_time_in_the_words_of_the_spec_counts_as_standard():
     claims = "safety alone: size({w in worker if w.leads}) <= 1\nsafety few at server: last <= 2"
     subject = remove_delay_limit(api.parse(write_lease(counts_from_request=True, more=claims)))

@@ -9,6 +9,7 @@ from oneleader import AsyncElection
 from oneleader.generated.production.node import PROCESS
 from oneleader.runtime.configuration.reading import ConfigError, load_settings
 from oneleader.runtime.node.lifecycle.state_file import can_rejoin
+from oneleader.runtime.protocol.scope import PackageScope
 from tests.runtime.cluster.runbook_support import follow
 from tests.runtime.replica.lease.cluster_support import open_cluster
 from tests.support.waiting import eventually_async
@@ -57,10 +58,15 @@ def test_guarantee_is_not_in_force_above_the_size(size, is_covered, tmp_path):
     asyncio.run(main())
 
 
-def test_former_members_count_toward_a_proof_for_a_limited_size(tmp_path_factory):
+@pytest.mark.parametrize("limit", ["lease", "scope"])
+def test_former_members_count_toward_a_proof_for_a_limited_size(limit, tmp_path_factory):
     async def procedure(hosts):
         process = hosts.processes["node"]
-        hosts.processes = {"node": replace(process, confirmation=replace(process.confirmation, largest_size=4))}
+        if limit == "lease":
+            process = replace(process, confirmation=replace(process.confirmation, largest_size=4))
+        else:
+            process = replace(process, scope=PackageScope("mine.elect", "node", checked=((3,), (4,))))
+        hosts.processes = {"node": process}
         leader, _, old = await hosts.found()
         assert await hosts.run("members", leader, "replace", old, "node4", await hosts.prepare("node4")) == 0
         del hosts.config["members"][old]
