@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import ast
 import io
+import re
 import shutil
 import sys
 import tempfile
@@ -22,8 +23,16 @@ PACKAGE = "oneleader_lite"
 SOURCES = {"runtime": "runtime", "generated": "generated", "locks": "oneleader/locks"}
 """The directory of each subpackage in the repository."""
 OMITTED = ("generated/raft/", "locks/command.py")
-DOCUMENTED = ("fencing", "node/api", "node/application", "node/term", "hosting/election", "hosting/threads", "testing")
-"""The parts of the runtime's packages that define public classes, and so keep their docstrings."""
+DOCUMENTED = (
+    "runtime/fencing/",
+    "runtime/node/api",
+    "runtime/node/application/",
+    "runtime/node/term",
+    "runtime/hosting/election",
+    "runtime/hosting/threads",
+    "runtime/testing/cluster",
+)
+"""The modules of the runtime's packages that define public classes, and so keep the docstrings of those."""
 INIT = Template('''"""Oneleader's locks, jobs and default election. Each name is imported on first use."""
 
 import importlib
@@ -59,14 +68,32 @@ def strip_comments(source: str) -> str:
     return "\n".join(lines)
 
 
-def strip_docstrings(source: str) -> str:
-    """Empty the docstrings of an internal module to keep the wheel small. Line numbers remain."""
+def strip_docstrings(source: str, *, is_public: bool) -> str:
+    """Empty the docstrings of an internal module, or of the private functions of a public one. Line numbers remain."""
     lines = source.split("\n")
-    for node in ast.walk(ast.parse(source)):
-        if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant) and isinstance(node.value.value, str):
-            blank = [""] * ((node.end_lineno or 0) - node.lineno)
-            lines[node.lineno - 1 : node.end_lineno] = [" " * node.col_offset + '""', *blank]
+    tree = ast.parse(source)
+    definitions = (node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef))
+    private = [node for node in definitions if node.name.startswith("_") and not node.name.endswith("__")]
+    strings = {
+        node
+        for root in (private if is_public else [tree])
+        for node in ast.walk(root)
+        if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant) and isinstance(node.value.value, str)
+    }
+    for node in strings:
+        blank = [""] * ((node.end_lineno or 0) - node.lineno)
+        lines[node.lineno - 1 : node.end_lineno] = [" " * node.col_offset + '""', *blank]
     return "\n".join(lines)
+
+
+def indent_with_tabs(source: str) -> str:
+    """Indent with tabs to keep the wheel small. The text inside strings remains."""
+    strings = (node for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Constant | ast.JoinedStr))
+    inside = {row for node in strings for row in range(node.lineno, node.end_lineno or 0)}
+    return "\n".join(
+        line if row in inside else re.sub("^(?:    )+", lambda spaces: "\t" * (len(spaces[0]) // 4), line)
+        for row, line in enumerate(source.split("\n"))
+    )
 
 
 def collect_files(repository: Path) -> dict[str, str]:
@@ -85,16 +112,13 @@ def collect_files(repository: Path) -> dict[str, str]:
     }
     for subpackage, directory in SOURCES.items():
         files |= {f"{subpackage}/{path}": text for path, text in relocate_modules(repository / directory, PACKAGE)}
-    files |= {path: strip_comments(text) for path, text in files.items() if path.startswith(("runtime/", "locks/"))}
     public = {module.removeprefix(f"{PACKAGE}.").replace(".", "/") + ".py" for module in exports.values()}
-    files |= {path: strip_docstrings(files[path]) for path in files.keys() - public if path.startswith("locks/")}
     for path, text in files.items():
-        if (
-            path.startswith("runtime/")
-            and path.count("/") > 1
-            and not path.removeprefix("runtime/").startswith(DOCUMENTED)
-        ):
-            files[path] = strip_docstrings(text)
+        is_top = path.startswith("runtime/") and path.count("/") == 1
+        is_interface = path.startswith("generated/") and path.endswith(("/__init__.py", "/testing.py"))
+        if path.startswith(tuple(SOURCES)) and not (is_top or is_interface):
+            is_public = path.startswith(DOCUMENTED) or (path in public and path.startswith("locks/"))
+            files[path] = indent_with_tabs(strip_docstrings(strip_comments(text), is_public=is_public))
     return {path: text for path, text in files.items() if not path.startswith(OMITTED)}
 
 
