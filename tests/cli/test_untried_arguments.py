@@ -54,11 +54,12 @@ def test_replay_judges_the_arguments_at_the_bounds_that_show_the_dead_end(run):
     assert run("replay", body.format("n == 0"), "run.json", "--events", bounds=bounds) == VIOLATED
 
 
-@pytest.mark.parametrize("claim", [RECOVERS, FAIR_INPUTS], ids=["recovers", "leads_to"])
-def test_replay_confirms_no_violation_that_a_larger_argument_may_end(run, claim):
+@pytest.mark.parametrize(("claim", "status"), [(RECOVERS, HOLDS), (FAIR_INPUTS, UNKNOWN)], ids=["recovers", "leads_to"])
+def test_replay_confirms_no_violation_that_a_larger_argument_may_end(run, claim, status):
+    """One simulated run that reaches the goal disproves a dead end, but says nothing about all fair runs."""
     assert run("check", claim, "--trace", "run.json") == VIOLATED
     edit = "input free(x: nat) if x >= 10: {} := true\n"
-    assert run("replay", edit.format("ok") + claim, "run.json", "--events", bounds="free.x <= 2") == UNKNOWN
+    assert run("replay", edit.format("ok") + claim, "run.json", "--events", bounds="free.x <= 2") == status
     assert run("replay", edit.format("busy") + claim, "run.json", "--events") == VIOLATED
 
 
