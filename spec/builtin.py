@@ -12,7 +12,7 @@ from oneleader.spec.source import Source
 
 PROTOCOLS, BROKEN = "protocols", "broken"
 """The directories of the correct specs and of the deliberately broken ones, each of which shows a common mistake."""
-PROVED = ("lease", "prevote", "priority", "production", "production_register", "raft")
+PROVED = ("lease", "lock_service", "prevote", "priority", "production", "production_register", "raft")
 """The specs that users deploy unedited. Each is safe for any number of processes that restart and lose messages."""
 PROVED_IN_PART = ("production_members",)
 """Those of which only the standard properties are proved for any number."""
