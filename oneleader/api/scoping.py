@@ -12,7 +12,7 @@ from contextlib import suppress
 from dataclasses import replace
 from pathlib import PurePath
 
-from oneleader.api.errors import InputError, UndecidedSpecError, UnsafeSpecError
+from oneleader.api.errors import InputError, MissingDependencyError, UndecidedSpecError, UnsafeSpecError
 from oneleader.api.real_faults import (
     ignore_time,
     include_real_faults,
@@ -33,6 +33,7 @@ from oneleader.modelcheck.proof.search.guarantees.prove import prove_guarantees
 from oneleader.modelcheck.proof.trusted.clauses import omit_voters
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.proof.trusted.scope import MAX_SIZE, expand_size
+from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.modelcheck.render.next_steps import format_size_assumption
 from oneleader.modelcheck.search.models import list_sizes
 from oneleader.modelcheck.search.table import Table
@@ -43,11 +44,11 @@ from oneleader.spec.builtin import PROVED_IN_PART, is_correct_built_in, is_prove
 from oneleader.spec.configuration import format_restrictions
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lowering.resizing import find_sized_index, resize_rows
+from oneleader.spec.lowering.resizing import USUAL_SIZES, find_sized_index, resize_rows
 from oneleader.spec.protocol import Check, PropertyKind, Protocol
 
-USUAL_SIZES = (3, 4, 5)
 NEEDED_PROOF_FACTOR = 3
+"""How much longer the prover may search if a node could otherwise not start at one of the sizes."""
 SLOW_MESSAGES = "a message that takes longer than its `delay`, which no node can enforce"
 
 
@@ -131,6 +132,7 @@ def establish_scope(
         UnsafeSpecError: A safety property fails with one of the candidates, or with slow messages.
         UndecidedSpecError: The first or a required candidate is not decided.
         InputError: The check of a candidate cannot run.
+        MissingDependencyError: Z3 is not installed.
     """
     overlap = ""
     if is_proved_built_in(protocol.name, protocol.source.text):
@@ -179,6 +181,8 @@ def _decide(
                 return findings, overlap
             overlap = f"it is not decided whether its timers keep leaders apart after {SLOW_MESSAGES}"
             subject = omit_claims(subject, list_exclusions(subject))
+        except MissingSolverError as problem:
+            raise MissingDependencyError(str(problem)) from None
         except SpecError as error:
             raise InputError(f"{spec} cannot be checked ({error.diagnostics[0].message})") from None
         except SafetyViolationError as violation:
@@ -285,7 +289,7 @@ def _choose_proof_seconds(subject: Protocol, findings: _Findings, candidates: Ca
 
 
 def _list_refining_sizes(protocol: Protocol, subject: Protocol, run: RunContext) -> set[Counts]:
-    """Return the sizes at which every step is one of the election for which rejoining proves one leader per term."""
+    """Return the sizes at which the spec refines the Raft-like model of rejoining, which has one leader per term."""
     results = {result.guarantee: result for result in prove_guarantees(protocol, with_models=False, jobs=run.jobs)}
     needed = [Guarantee.REJOIN]
     if list_exclusions(subject):

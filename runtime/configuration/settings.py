@@ -58,7 +58,7 @@ class Settings(msgspec.Struct, frozen=True):
     """What the build of the package has established for a cluster of this size, in words."""
     origin: Origin = Origin()
     lacks_floor: bool = False
-    """Whether `init` has to be told a number that the tokens must exceed."""
+    """Whether `init` needs `--tokens-above`, because neither the clock nor a setting gives the first token."""
     asks_for_all: bool = False
     """Whether the configuration itself sets `bootstrap`."""
 

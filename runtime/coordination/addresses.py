@@ -81,7 +81,7 @@ class ClientSettings:
         def read(name: str) -> str:
             return self.options.get(name) or os.environ.get(f"PG{name.upper()}", "")
 
-        # `requiressl=0` only restates libpq's default, so it is no choice of a mode.
+        # `requiressl=0` is libpq's default, so it must not turn off our default of TLS.
         if read("sslmode") or read("requiressl").startswith("1") or read("service") or read("sslrootcert") == "system":
             return False
         has_password = self.password or read("password") or read("passfile")

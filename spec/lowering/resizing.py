@@ -8,6 +8,9 @@ from dataclasses import replace
 from oneleader.spec.configuration import format_restrictions
 from oneleader.spec.protocol import Check, Protocol, Row
 
+USUAL_SIZES = (3, 4, 5)
+"""The sizes for which a package or an upgrade is tried without `--nodes`."""
+
 
 def resize_checks(
     protocol: Protocol, counts: Sequence[int], checks: Sequence[Check], *, is_bounded: bool

@@ -8,11 +8,9 @@ from oneleader.api.checking import select_checks
 from oneleader.cli.output.console import exit_on_error, fail
 from oneleader.spec.analysis.founders import FOUNDERS, find_founder_variables
 from oneleader.spec.configuration import format_bounds
-from oneleader.spec.lowering.resizing import resize_checks
+from oneleader.spec.lowering.resizing import USUAL_SIZES, resize_checks
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.typechecking.overrides import check_from
-
-USUAL_SIZES = "3,4,5"
 
 
 def resolve_rows(
@@ -62,7 +60,7 @@ def resolve_rows_for_both(
 
 def resolve_deployed_sizes(protocol: Protocol, nodes: str | None) -> tuple[tuple[int, ...], ...]:
     """Return the clusters that `--nodes` selects, or the usual ones. Exit with status 2 on bad input."""
-    counts = parse_counts(protocol, nodes or USUAL_SIZES, None, is_single=False)
+    counts = parse_counts(protocol, nodes or ",".join(map(str, USUAL_SIZES)), None, is_single=False)
     rows = resize_checks(protocol, counts, protocol.checks, is_bounded=False)
     return tuple(dict.fromkeys(check_from(row, protocol, "--nodes").rows[0].sizes[0] for row in rows))
 

@@ -5,7 +5,7 @@ from oneleader.runtime.configuration.reading import ConfigError, load_settings
 
 
 def write_vote(quorum="2 * size(s) > size(node)", *, is_durable=True, is_timed=False, faults="restart", more=""):
-    """Each node votes once, and a quorum elects a leader for good."""
+    """Each node votes once, and the winner of a quorum never steps down."""
     return f"""protocol vote
 process node:
     {"durable " if is_durable else ""}voted: bool = false

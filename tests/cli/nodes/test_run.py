@@ -44,6 +44,16 @@ def test_run_caches_generated_node_and_passes_command(tmp_path: Path, monkeypatc
     assert made == ["elector"] * 2
 
 
+@pytest.mark.parametrize("damage", [Path.unlink, lambda path: path.write_text("")], ids=["missing", "empty"])
+def test_run_generates_a_damaged_package_again(damage, tmp_path, monkeypatch):
+    monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path))
+    monkeypatch.setattr(command, "emit", lambda *_, **__: GeneratedPackage({"node.py": "whole"}, "", "", 0.0))
+    module = command.get_cached_package(api.load("raft"), "raft") / command.PACKAGE / "node.py"
+    damage(module)
+    command.get_cached_package(api.load("raft"), "raft")
+    assert module.read_text() == "whole"
+
+
 def test_command_does_not_inherit_the_pin_of_the_package(tmp_path: Path) -> None:
     (tmp_path / command.PACKAGE).mkdir()
     descriptor = os.open(tmp_path, os.O_RDONLY)

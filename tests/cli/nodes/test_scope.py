@@ -3,6 +3,7 @@
 from dataclasses import replace
 from itertools import product
 from random import Random
+from unittest.mock import Mock
 
 import pytest
 
@@ -14,6 +15,7 @@ from oneleader.generated.lease import _PROCESSES as LEASE
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import make_plain_run
 from oneleader.modelcheck.proof.trusted.scope import expand_size
+from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.runtime.configuration.reading import ConfigError, load_settings
 from oneleader.runtime.protocol.scope import PackageScope
 from oneleader.spec.builtin import PROVED, PROVED_IN_PART
@@ -145,6 +147,21 @@ def test_undecided_spec_gives_no_node(command, tmp_path, monkeypatch):
     (tmp_path / "mine.elect").write_text(write_vote())
     assert run_cli(command, "mine.elect", "--out", "elector", cwd=tmp_path).returncode == 3
     assert not (tmp_path / "elector").exists()
+
+
+def test_missing_solver_raises_the_documented_error(tmp_path, monkeypatch):
+    monkeypatch.setattr(scoping, "prove_guarantees", Mock(side_effect=MissingSolverError("z3-solver")))
+    with pytest.raises(api.MissingDependencyError):
+        generate(write_grant(), tmp_path)
+
+
+@pytest.mark.parametrize("is_advised", [False, True])
+def test_overlap_is_not_advised_if_two_leaders_share_a_token(is_advised):
+    text = write_lease(counts_from_request=False).replace(", delay 1 s", "")
+    if not is_advised:
+        text = text.replace("    token := t\n", "    token := 1\n")
+    result = api.check(api.parse(text), properties=["one_leader_at_a_time"])
+    assert (result.exit_status, "may overlap" in " ".join(result.to_text().split())) == (1, is_advised)
 
 
 def test_unchecked_node_starts_at_any_size_and_says_so(tmp_path):

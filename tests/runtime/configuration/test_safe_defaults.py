@@ -84,6 +84,10 @@ def test_timed_spec_needs_no_lease_unless_it_may_overlap():
         load_settings(CONFIG, {"node": replace(timed, may_overlap=True)})
 
 
+def test_proved_lease_stays_although_the_timed_spec_may_overlap():
+    assert load_settings(CONFIG, {"node": replace(PROCESS, timed=True, may_overlap=True)}).lease_terms is not None
+
+
 def test_timed_spec_keeps_the_durations_that_were_checked():
     with load_modules(*generate_files("bully_timed", None)) as modules:
         (process,) = (module.PROCESS for module in modules.values())
