@@ -21,8 +21,8 @@ from fractions import Fraction
 from pathlib import Path
 
 from bench.support.tables import markdown_table, replace_block
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.typechecking.overrides import check_from, parse_timing
 from oneleader.spec.typechecking.typecheck import load

@@ -12,7 +12,8 @@ from importlib import import_module
 import pytest
 
 from oneleader.cli.main import GC_THRESHOLD_OBJECTS
-from oneleader.modelcheck.base import budgets, earlier_runs
+from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.base.store import earlier_runs
 from oneleader.modelcheck.compilation_check import requests
 from oneleader.modelcheck.native.compilation import build
 from tests.paths import ROOT

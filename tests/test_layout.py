@@ -44,8 +44,8 @@ FORBIDDEN_IMPORTS = (
     ("modelcheck/search/safety/engines.py", "oneleader.modelcheck.search.schedule.plan"),
     ("modelcheck/source_check/text/expressions.py", "oneleader.spec.protocol"),
     ("modelcheck/proof/trusted/encode/logic.py", "oneleader.modelcheck.proof.invariants.common.atom"),
-    ("modelcheck/proof/trusted/certificate/recheck.py", "oneleader.modelcheck.proof.explain.wording"),
-    ("modelcheck/proof/explain/recheck_text.py", "oneleader.modelcheck.proof.search.attempts"),
+    ("modelcheck/proof/trusted/certificate/recheck.py", "oneleader.modelcheck.render.proof.wording"),
+    ("modelcheck/render/proof/recheck_text.py", "oneleader.modelcheck.proof.search.attempts"),
     ("modelcheck/source_check/compare.py", "oneleader.spec.typechecking.flatten"),
 )
 

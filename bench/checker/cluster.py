@@ -34,8 +34,8 @@ from bench.checker.search import Task
 from bench.support.measure import ROOT, describe_machine, run_interleaved
 from bench.support.tables import document, markdown_table
 from oneleader.modelcheck.analysis.reductions import compute_reductions
-from oneleader.modelcheck.base.outcome import Limits, Outcome
 from oneleader.modelcheck.base.ray_cluster import LOCAL, connect_to_cluster
+from oneleader.modelcheck.evidence.outcome import Limits, Outcome
 from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch, compile_model
 from oneleader.modelcheck.native.bindings.shard import add_sharding
 from oneleader.modelcheck.native.generation.emit import emit

@@ -14,7 +14,7 @@ from typing import Any
 
 from bench.support.measure import ROOT, run_process
 from oneleader.modelcheck.analysis.reductions import ALL, compute_reductions
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.native.bindings.engine import NativeSearch, compile_model, compile_tiered
 from oneleader.modelcheck.native.bindings.shard import add_sharding
 from oneleader.modelcheck.native.compilation.build import build_target

@@ -18,8 +18,8 @@ from typing import TYPE_CHECKING, Any
 from oneleader.modelcheck.base.cores import count_default_jobs
 from oneleader.modelcheck.base.cpu_budget import CpuAllowance, CpuBudget
 from oneleader.modelcheck.base.signals import defer_interrupts, intercept_interrupts
+from oneleader.modelcheck.base.store.result_cache import NO_CACHE, ResultCache
 from oneleader.modelcheck.base.threads import mark_fork_safe
-from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE, ResultCache
 from oneleader.spec.immutable import immutable
 
 if TYPE_CHECKING:

@@ -12,9 +12,8 @@ from oneleader.modelcheck.analysis.abstraction import Abstraction
 from oneleader.modelcheck.analysis.compared_constants import find_thresholds
 from oneleader.modelcheck.analysis.flooding import FLOODING
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.base.outcome import Outcome, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.checkpoint.serialization import digest
+from oneleader.modelcheck.base.store.serialization import digest
 from oneleader.modelcheck.compilation_check.abstraction import AbstractionComparison
 from oneleader.modelcheck.compilation_check.comparison import Comparison, DifferenceError
 from oneleader.modelcheck.compilation_check.compiled import CompiledComparison
@@ -23,6 +22,7 @@ from oneleader.modelcheck.compilation_check.flooding import FloodingComparison
 from oneleader.modelcheck.compilation_check.partial_order import PartialOrderComparison
 from oneleader.modelcheck.compilation_check.plain import PlainComparison
 from oneleader.modelcheck.compilation_check.report import OPTIONS, find_avoiding_option, report_difference
+from oneleader.modelcheck.evidence.outcome import Outcome, Status
 from oneleader.modelcheck.native.bindings.engine import Explorer, build_explorer
 from oneleader.modelcheck.native.compilation.build import CompilationError, identify_compilers
 from oneleader.modelcheck.semantics.model import Model

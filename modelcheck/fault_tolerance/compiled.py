@@ -16,9 +16,9 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.checkpoint.serialization import digest
+from oneleader.modelcheck.base.store.serialization import digest
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.fault_tolerance.excuses import Excuse, is_excused
 from oneleader.modelcheck.fault_tolerance.reference import NoElectionCheck, ReferenceEngine
 from oneleader.modelcheck.fault_tolerance.resumption import compute_flags

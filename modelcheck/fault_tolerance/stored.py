@@ -10,10 +10,10 @@ from dataclasses import dataclass, field
 from functools import partial
 from operator import le
 
-from oneleader.modelcheck.base.earlier_runs import Store
-from oneleader.modelcheck.base.outcome import Status, raise_if_interrupted
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.checkpoint.serialization import digest
+from oneleader.modelcheck.base.store.earlier_runs import Store
+from oneleader.modelcheck.base.store.serialization import digest
+from oneleader.modelcheck.evidence.outcome import Status, raise_if_interrupted
 from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, Scenario, ScenarioResult, Survives
 from oneleader.modelcheck.search.reuse import recall_or_compute

@@ -10,9 +10,9 @@ from pathlib import Path
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.budgets import SMALL_SIZE
 from oneleader.modelcheck.base.jobs import has_free_core
-from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import STOP_ERRORS
-from oneleader.modelcheck.checkpoint.serialization import digest
+from oneleader.modelcheck.base.store.serialization import digest
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.liveness.graphs.checkpoint import checkpoint_graphs
 from oneleader.modelcheck.liveness.models.model_preparation import select_leads_to_reductions
 from oneleader.modelcheck.liveness.models.needs import list_inputs, summarize_certainty

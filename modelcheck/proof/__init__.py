@@ -3,7 +3,7 @@
 - `trusted` turns a spec and an invariant into obligations, has them solved, and checks certificates. A bug there can
   make a false claim look proved. It imports nothing else from this package, which `make lint` enforces.
 - `search` finds invariants, schedules and refutations. Each is checked afterwards, so a wrong one only loses a proof.
-- `explain` finds counterexamples and advice, and writes text, JSON and certificates.
+- `explain` finds counterexamples and advice, and writes certificates.
 - `bmc` is the bounded model checker, which is a command of its own and also finds counterexamples for `explain`.
 
 The modules beside this file decide what is tried in which order; start with `prove`. They, and the strategies in

@@ -9,7 +9,7 @@ from dataclasses import replace
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.cpu_budget import CpuBudget
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
-from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE
+from oneleader.modelcheck.base.store.result_cache import NO_CACHE
 from oneleader.modelcheck.native.errors import NATIVE_ERRORS
 from oneleader.modelcheck.proof.invariants.common.clause_source import FIRST_SIZE
 from oneleader.modelcheck.proof.invariants.common.inferred_clauses import (

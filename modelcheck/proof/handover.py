@@ -14,7 +14,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.base.jobs import Job, start_on_free_core
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE
+from oneleader.modelcheck.base.store.result_cache import NO_CACHE
 from oneleader.modelcheck.proof.explain.findings import Finding, Findings
 from oneleader.modelcheck.proof.search.attempts import count_proved_sizes, has_only_fixed_sizes
 

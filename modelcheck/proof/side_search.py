@@ -13,10 +13,10 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from dataclasses import replace
 
-from oneleader.modelcheck.base.earlier_runs import may_reuse
 from oneleader.modelcheck.base.jobs import Job, start_on_free_core
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.base.scheduler import Reason
+from oneleader.modelcheck.base.store.earlier_runs import may_reuse
 from oneleader.modelcheck.proof.explain.counterexamples import Refutation, describe_violation, make_refutation
 from oneleader.modelcheck.proof.fixed_sizes import NAME, FixedSizeProver, News
 from oneleader.modelcheck.proof.invariants.ic3.system import find_unsupported

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from oneleader.modelcheck.base.words import format_section, join_words
 from oneleader.modelcheck.liveness.counterexamples.blocked_run import CHANNEL
 from oneleader.modelcheck.liveness.results import BlockedRun, LeadsToResult, LivenessResult, Reason, RecoversResult
-from oneleader.modelcheck.render.layout import format_section, join_words
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.fairness import ActionClass

@@ -7,9 +7,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.number_bounds import find_untried_numbers
-from oneleader.modelcheck.base.outcome import bound_omission_probability, describe_probability
+from oneleader.modelcheck.base.words import count, join_words
+from oneleader.modelcheck.evidence.outcome import bound_omission_probability, describe_probability
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_network_assumption
 from oneleader.modelcheck.liveness.results import BoundedResponseResult, LeadsToResult, RecoversResult, StaysResult
+from oneleader.modelcheck.proof.trusted.certificate.phrases import describe_network, time_to_json
 from oneleader.modelcheck.render.columns import (
     Columns,
     collect_properties,
@@ -20,24 +23,17 @@ from oneleader.modelcheck.render.columns import (
     list_explorations,
     merge_sizes,
 )
-from oneleader.modelcheck.render.conditions import (
-    NO_EARLIER_INPUT,
-    describe_capacity,
-    describe_idle_inputs,
-    describe_risk,
-    list_other_stalls,
-)
+from oneleader.modelcheck.render.conditions import describe_idle_inputs, describe_risk
 from oneleader.modelcheck.render.environment import describe_time, list_omitted_faults, state_faults, state_timing
 from oneleader.modelcheck.render.facts import Fact
 from oneleader.modelcheck.render.labels import DISPUTED_QUORUMS, list_property_names, summarize_properties
-from oneleader.modelcheck.render.layout import count, join_words
 from oneleader.modelcheck.render.property_table import NOT_CHECKED
-from oneleader.modelcheck.render.report import describe_network, time_to_json, warn_of_small_sizes
+from oneleader.modelcheck.render.report import warn_of_small_sizes
 from oneleader.modelcheck.render.stalls import list_untested, list_untested_links
-from oneleader.modelcheck.render.vacuity import describe_reached_elsewhere
+from oneleader.modelcheck.search.advice.vacuity import describe_reached_elsewhere
+from oneleader.modelcheck.search.conditions import NO_EARLIER_INPUT, describe_capacity, list_other_stalls
 from oneleader.modelcheck.search.models import describe_fixed_constants
 from oneleader.modelcheck.search.verdict import (
-    Answer,
     Exploration,
     Result,
     Verdict,

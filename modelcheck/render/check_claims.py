@@ -5,6 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 
+from oneleader.modelcheck.base.words import join_words
+from oneleader.modelcheck.evidence.table import Mark, Table
 from oneleader.modelcheck.liveness.results import BoundedResponseResult
 from oneleader.modelcheck.render.claims import OK, Claim, state_property, state_safety
 from oneleader.modelcheck.render.columns import (
@@ -19,9 +21,7 @@ from oneleader.modelcheck.render.columns import (
     merge_sizes,
 )
 from oneleader.modelcheck.render.facts import Fact
-from oneleader.modelcheck.render.layout import join_words
 from oneleader.modelcheck.render.verdict_table import describe_size
-from oneleader.modelcheck.search.table import Mark, Table
 from oneleader.modelcheck.search.verdict import PropertyResult, Result
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.builtin import find_added_properties

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Sequence
 
-from oneleader.modelcheck.render.layout import fit_line
+from oneleader.modelcheck.base.words import fit_line
 from oneleader.modelcheck.semantics.properties import FAILURE, ONE_LEADER_PER_TOKEN, STANDARD_TEXTS
 from oneleader.spec.builtin import find_added_properties
 from oneleader.spec.edits import has_outdated_description

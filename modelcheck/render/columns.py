@@ -6,9 +6,8 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
-from oneleader.modelcheck.render.layout import join_words
-from oneleader.modelcheck.render.report import describe_bounds
-from oneleader.modelcheck.search.models import describe_sizes
+from oneleader.modelcheck.base.words import join_words
+from oneleader.modelcheck.search.models import describe_bounds, describe_sizes
 from oneleader.modelcheck.search.verdict import STANDARD, Exploration, PropertyResult, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import FAILURE

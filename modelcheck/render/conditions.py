@@ -4,37 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from oneleader.modelcheck.base.words import join_words
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.check import is_plain_recovers
 from oneleader.modelcheck.liveness.models.needs import Need, describe_needs
 from oneleader.modelcheck.liveness.results import TimelyResult
-from oneleader.modelcheck.render.layout import count, join_words
+from oneleader.modelcheck.search.conditions import (
+    FAILS_WITH_TIMERS,
+    collect_conditions,
+)
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import (
-    Answer,
     Exploration,
     Verdict,
-    collect_full_links,
     collect_needs,
-    list_partial_stays,
-    list_stalls,
 )
-
-NO_EARLIER_INPUT = "if the application has called no input, otherwise not determined"
-FAILS_WITH_TIMERS = "fails in a simulation with realistic timing"
-
-
-def collect_conditions(explorations: Sequence[Exploration]) -> dict[str | None, list[str]]:
-    """Return the phrases that qualify each property. None stands for all safety properties."""
-    conditions: dict[str | None, list[str]] = {}
-    for name, needs in collect_needs(explorations).items():
-        conditions[name] = [describe_needs(needs)]
-    for name in list_partial_stays(explorations):
-        conditions[name] = [NO_EARLIER_INPUT]
-    for name, phrase in list_other_stalls(explorations).items():
-        conditions[name] = [phrase]
-    for subject, capacity in collect_full_links(explorations).items():
-        conditions.setdefault(subject, []).append(describe_capacity(capacity))
-    return conditions
 
 
 def describe_conditions(explorations: Sequence[Exploration]) -> str:
@@ -46,16 +30,6 @@ def describe_conditions(explorations: Sequence[Exploration]) -> str:
     for name, parts in conditions.items():
         names_by_condition.setdefault(", and ".join(parts), []).append(name)
     return "; ".join(f"{join_words(names)}: {condition}" for condition, names in names_by_condition.items())
-
-
-def describe_capacity(capacity: int) -> str:
-    return f"if no link holds more than {count(capacity, 'message')}"
-
-
-def list_other_stalls(explorations: Sequence[Exploration]) -> dict[str, str]:
-    """Return a phrase for each property with a stall that is not stated as the need of a `recovers`."""
-    claims = (result.claim for result in list_stalls(explorations))
-    return {claim.name: FAILS_WITH_TIMERS for claim in claims if not is_plain_recovers(claim)}
 
 
 def describe_timely_findings(results: Sequence[TimelyResult]) -> dict[str, str]:

@@ -6,9 +6,9 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
+from oneleader.modelcheck.base.words import join_words
+from oneleader.modelcheck.proof.trusted.certificate.phrases import describe_faults, describe_network, time_to_json
 from oneleader.modelcheck.render.facts import Fact
-from oneleader.modelcheck.render.layout import join_words
-from oneleader.modelcheck.render.report import describe_faults, describe_network, time_to_json
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.analysis.constants import describe_assumptions
 from oneleader.spec.protocol import Clocks, Fault, FaultKind, Protocol

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from oneleader.modelcheck.render.layout import format_section
+from oneleader.modelcheck.base.words import format_section
 from oneleader.spec.immutable import immutable
 
 

@@ -7,15 +7,14 @@ from typing import Any, Literal
 
 import msgspec
 
+from oneleader.modelcheck.base.words import count, format_heading, format_section
 from oneleader.modelcheck.render.columns import Column, describe_columns, describe_sizes_without_given
 from oneleader.modelcheck.render.environment import state_model
 from oneleader.modelcheck.render.facts import Summary, format_briefly
-from oneleader.modelcheck.render.layout import count, format_heading, format_section
 from oneleader.modelcheck.render.next_steps import SHORTEST_RUN_ADVICE
-from oneleader.modelcheck.render.report import describe_bounds
 from oneleader.modelcheck.replay.trace_writer import trace_to_json
 from oneleader.modelcheck.search.advice.goal import Goal, GoalSearch
-from oneleader.modelcheck.search.models import describe_fixed_constants, describe_sizes
+from oneleader.modelcheck.search.models import describe_bounds, describe_fixed_constants, describe_sizes
 from oneleader.modelcheck.semantics.model import Model
 
 FindAnswer = Literal["found", "not found within bounds", "unknown"]

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
+from oneleader.modelcheck.base.words import join_words
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.render.columns import describe_sizes_without_given, merge_sizes
 from oneleader.modelcheck.render.conditions import describe_conditions
-from oneleader.modelcheck.render.layout import join_words
-from oneleader.modelcheck.render.report import describe_bounds
 from oneleader.modelcheck.search.answers import report_unstarted
+from oneleader.modelcheck.search.models import describe_bounds
 from oneleader.modelcheck.search.schedule.record import Record
-from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict
+from oneleader.modelcheck.search.verdict import Exploration, Result, Verdict
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import list_checked_properties

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator
 
-from oneleader.modelcheck.render.layout import join_words
+from oneleader.modelcheck.base.words import join_words
 from oneleader.modelcheck.semantics.properties import FAILURE, NO_RUNTIME_ERRORS
 from oneleader.spec.builtin import find_added_properties
 from oneleader.spec.formatting.render import sanitize_line

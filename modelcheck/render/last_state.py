@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from oneleader.modelcheck.render.layout import format_section, format_table
+from oneleader.modelcheck.base.words import format_section, format_table
 from oneleader.modelcheck.semantics.model import Model, Name, State, packet_order
 from oneleader.modelcheck.traces.state_table import Table, tabulate_state
 from oneleader.modelcheck.traces.step_text import describe_packet, describe_sides

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from oneleader.modelcheck.base.words import count, format_section
 from oneleader.modelcheck.liveness.results import Disturbance, TimelyResult
-from oneleader.modelcheck.render.layout import count, format_section
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.needless_elections import NeedlessElections, select_deposing, sum_needless_elections
 from oneleader.modelcheck.semantics.initial_states import describe_cluster

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from oneleader.modelcheck.base.words import join_words
 from oneleader.modelcheck.liveness.results import TimelyResult
-from oneleader.modelcheck.render.layout import join_words
 from oneleader.modelcheck.render.needless_elections import OCCASIONS, describe_needless_elections
 from oneleader.modelcheck.search.needless_elections import select_deposing, sum_needless_elections
 from oneleader.modelcheck.search.outage_figures import (

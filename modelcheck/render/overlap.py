@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 
-from oneleader.modelcheck.render.layout import LABEL_COLUMNS, format_section
+from oneleader.modelcheck.base.words import LABEL_COLUMNS, format_section
 from oneleader.modelcheck.search.advice.overlap import Overlap, find_overlap
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec import protocol as ir

@@ -6,9 +6,9 @@ import textwrap
 from collections.abc import Iterator, Sequence
 from itertools import zip_longest
 
+from oneleader.modelcheck.base.words import format_table
 from oneleader.modelcheck.render.columns import GROUPS, Column, Columns, classify, collect_properties, find_result
 from oneleader.modelcheck.render.labels import name_property, quote_description
-from oneleader.modelcheck.render.layout import format_table
 from oneleader.modelcheck.search.verdict import STANDARD, PropertyResult, Result
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.protocol import Protocol

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import assert_never
 
-from oneleader.modelcheck.base.outcome import Status, bound_omission_probability
+from oneleader.modelcheck.base.words import count
+from oneleader.modelcheck.evidence.outcome import Status, bound_omission_probability
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_network_assumption
 from oneleader.modelcheck.liveness.results import (
     BoundedResponseResult,
@@ -15,17 +17,19 @@ from oneleader.modelcheck.liveness.results import (
     RecoversResult,
     StaysResult,
 )
+from oneleader.modelcheck.proof.trusted.certificate.phrases import (
+    describe_faults,
+    describe_network,
+)
 from oneleader.modelcheck.render.conditions import describe_conditions, describe_idle_inputs, describe_risk, qualify
 from oneleader.modelcheck.render.labels import quote_description
-from oneleader.modelcheck.render.layout import count
-from oneleader.modelcheck.search.models import describe_sizes
-from oneleader.modelcheck.search.verdict import STANDARD, Answer, Exploration, PropertyResult, Result, Verdict
+from oneleader.modelcheck.search.models import describe_bounds, describe_sizes
+from oneleader.modelcheck.search.verdict import STANDARD, Exploration, PropertyResult, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import STANDARD_TEXTS, quorum_definitions
 from oneleader.spec.analysis.constants import describe_assumptions
 from oneleader.spec.analysis.time_assumptions import describe_timing
-from oneleader.spec.environment import LOSSES, is_covered
-from oneleader.spec.protocol import Clocks, Compare, Everyone, Fault, FaultKind, Network, Size
+from oneleader.spec.protocol import Compare, Everyone, FaultKind, Size
 from oneleader.spec.traversal import find_nodes, walk_with_callees
 
 
@@ -365,48 +369,8 @@ def _format_properties(verdict: Verdict) -> Iterator[str]:
         yield f"  not checked: {', '.join(unchecked)}"
 
 
-def describe_network(network: Network) -> str:
-    return ", ".join(network.faults) or "reliable, in order on each link"
-
-
-COVERED = "already modelled, because any process may be arbitrarily slow"
-"""The reason why faults that only slow a process down add no behaviours to an untimed model."""
-LOST = "already modelled, because any message may be lost"
-"""The reason why a cut link adds no behaviours."""
-
-
 def describe_model_faults(model: Model) -> str:
     return describe_faults(model.faults, timed=model.protocol.clocks is not None)
-
-
-def describe_faults(faults: tuple[Fault, ...], *, timed: bool = False) -> str:
-    return ", ".join(_describe_fault(fault, timed) for fault in faults) or "none"
-
-
-def _describe_fault(fault: Fault, timed: bool) -> str:
-    notes = []
-    if fault.kind is FaultKind.RESTART:
-        notes.append("crash and restart in one step")
-    if fault.up_to is not None:
-        notes.append({0: "never", 1: "at most once in a run"}.get(fault.up_to, f"at most {fault.up_to} times in a run"))
-    if is_covered(fault.kind, timed=timed):
-        notes.append(LOST if fault.kind in LOSSES else COVERED)
-    subject = fault.kind.value if fault.of is None else f"{fault.kind.value} of any {fault.of}"
-    return f"{subject} ({'; '.join(notes)})" if notes else subject
-
-
-def time_to_json(clocks: Clocks | None, faults: Iterable[Fault]) -> list[str]:
-    """Return the timing assumptions as sentences, or an empty list for an untimed spec."""
-    drifts = any(fault.kind is FaultKind.DRIFT for fault in faults)
-    return [] if clocks is None else list(describe_timing(clocks, drifts=drifts))
-
-
-def describe_bounds(model: Model) -> str:
-    """Format the bounds of the check, including the channel capacity if links are modelled as queues."""
-    bounds = [f"{variable} <= {limit}" for (_, variable), limit in model.caps.stated.items()]
-    if not model.network.is_growing_set:
-        bounds.append(f"channel <= {model.channel}")
-    return ", ".join(bounds) or "no bounds"
 
 
 def describe_representatives(model: Model) -> Iterator[str]:

@@ -6,8 +6,8 @@ import shlex
 from collections.abc import Iterator
 from dataclasses import replace
 
+from oneleader.modelcheck.base.words import LABEL_COLUMNS, count, format_section, join_words
 from oneleader.modelcheck.render.labels import name_property
-from oneleader.modelcheck.render.layout import LABEL_COLUMNS, count, format_section, join_words
 from oneleader.modelcheck.search.advice.simplest_run import SimplestRun
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.traces.durations import find_contradiction

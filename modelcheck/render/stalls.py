@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from oneleader.modelcheck.base.words import count, join_words
 from oneleader.modelcheck.liveness.check import has_deadline, list_timely_properties
 from oneleader.modelcheck.render.columns import describe_sizes_without_given, merge_sizes
 from oneleader.modelcheck.render.facts import Fact
-from oneleader.modelcheck.render.layout import count, join_words
 from oneleader.modelcheck.search.outage_figures import count_given_up
 from oneleader.modelcheck.search.verdict import Exploration, list_stalls, list_timely_results
 from oneleader.spec.protocol import PropertyKind

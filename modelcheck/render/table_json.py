@@ -7,9 +7,9 @@ from typing import Annotated
 
 from msgspec import UNSET, UnsetType
 
+from oneleader.modelcheck.evidence.table import Cell, Mark, Size, Table
 from oneleader.modelcheck.render.json_parts import Part, Positive, one_of, with_description
 from oneleader.modelcheck.render.verdict_table import NOT_CHECKED, describe_size
-from oneleader.modelcheck.search.table import Cell, Mark, Size, Table
 
 MarkName = Annotated[str, one_of(*(mark.value for mark in Mark), NOT_CHECKED)]
 

@@ -6,7 +6,8 @@ from typing import Any
 
 from msgspec import UNSET
 
-from oneleader.modelcheck.base.outcome import Outcome
+from oneleader.modelcheck.evidence.outcome import Outcome
+from oneleader.modelcheck.evidence.table import Table
 from oneleader.modelcheck.liveness.results import (
     BoundedResponseResult,
     LeadsToResult,
@@ -62,7 +63,6 @@ from oneleader.modelcheck.search.outage_figures import (
     summarize_outages,
 )
 from oneleader.modelcheck.search.random_runs.walks import WalkViolation
-from oneleader.modelcheck.search.table import Table
 from oneleader.modelcheck.search.verdict import (
     Exploration,
     PropertyResult,

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import groupby
 
+from oneleader.modelcheck.base.words import format_table
+from oneleader.modelcheck.evidence.table import Mark, Size, Table
 from oneleader.modelcheck.render.columns import merge_sizes
 from oneleader.modelcheck.render.labels import name_property, summarize_properties
-from oneleader.modelcheck.render.layout import format_table
-from oneleader.modelcheck.search.table import Mark, Size, Table
 from oneleader.spec.protocol import PropertyKind, Protocol
 
 NOT_CHECKED = "not checked"

@@ -11,8 +11,8 @@ from dataclasses import replace
 from functools import partial, reduce
 from itertools import islice
 
+from oneleader.modelcheck.base.words import join_words
 from oneleader.modelcheck.liveness.check import is_plain_recovers
-from oneleader.modelcheck.render.layout import join_words
 from oneleader.modelcheck.replay.event_models import fit_bounds, is_allowed, iter_assignments
 from oneleader.modelcheck.replay.regression import (
     MAX_VISITS,

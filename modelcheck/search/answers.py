@@ -6,8 +6,9 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import assert_never
 
-from oneleader.modelcheck.base.outcome import Hit, Outcome, Status, bound_omission_probability, describe_probability
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.evidence.outcome import Hit, Outcome, Status, bound_omission_probability, describe_probability
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.results import (
     BoundedResponseResult,
     GoalResult,
@@ -16,7 +17,7 @@ from oneleader.modelcheck.liveness.results import (
     RecoversResult,
     StaysResult,
 )
-from oneleader.modelcheck.search.verdict import STANDARD, Answer, Exploration, PropertyResult, Result
+from oneleader.modelcheck.search.verdict import STANDARD, Exploration, PropertyResult, Result
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import (
     QUORUMS_INTERSECT,

@@ -18,7 +18,14 @@ from oneleader.spec.analysis.founders import assign_founders, expand_founder_cho
 from oneleader.spec.configuration import Configuration, configure_row
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.formatting.show import show_value
-from oneleader.spec.protocol import Check, ProcessKind, Property, PropertyKind, Protocol, Row
+from oneleader.spec.protocol import (
+    Check,
+    ProcessKind,
+    Property,
+    PropertyKind,
+    Protocol,
+    Row,
+)
 from oneleader.spec.typechecking.names import STANDARD_PROPERTIES
 from oneleader.spec.typechecking.size_limits import check_argument_counts, check_loop_cost
 from oneleader.spec.types import kind_of
@@ -214,3 +221,11 @@ def describe_given_constants(model: Model, kind: ProcessKind) -> str:
         if kind_name == kind.name
     ]
     return f" with {' and '.join(parts)}" if parts else ""
+
+
+def describe_bounds(model: Model) -> str:
+    """Format the bounds of the check, including the channel capacity if links are modelled as queues."""
+    bounds = [f"{variable} <= {limit}" for (_, variable), limit in model.caps.stated.items()]
+    if not model.network.is_growing_set:
+        bounds.append(f"channel <= {model.channel}")
+    return ", ".join(bounds) or "no bounds"

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from oneleader import format_install_command
-from oneleader.modelcheck.base.outcome import Outcome, Status
+from oneleader.modelcheck.evidence.outcome import Outcome, Status
 from oneleader.modelcheck.liveness.check import liveness_properties
 from oneleader.modelcheck.native.compilation.build import (
     CompilationError,

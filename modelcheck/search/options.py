@@ -15,8 +15,8 @@ from oneleader.modelcheck.base.budgets import (
     RECOVERY_BUDGET_STATES,
     SHORTENING_WORDS,
 )
-from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.pace import Pace

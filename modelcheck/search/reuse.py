@@ -17,13 +17,14 @@ from typing import Any
 
 from oneleader import IMPORT_TIME, __version__
 from oneleader.build_id import build_id, list_sources
-from oneleader.modelcheck.base.earlier_runs import RESULTS, REUSE_VARIABLE, Store, may_reuse
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.checkpoint.serialization import digest, read, serialize
+from oneleader.modelcheck.base.store.earlier_runs import RESULTS, REUSE_VARIABLE, Store, may_reuse
+from oneleader.modelcheck.base.store.serialization import digest, read, serialize
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.check import liveness_properties
 from oneleader.modelcheck.native.compilation.build import identify_compilers
 from oneleader.modelcheck.search.options import Options, RecoveryProver
-from oneleader.modelcheck.search.verdict import Answer, Exploration
+from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property, PropertyKind

@@ -16,8 +16,8 @@ from typing import Self
 
 import msgspec
 
-from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, Progress, Status
 from oneleader.modelcheck.base.signals import intercept_interrupts
+from oneleader.modelcheck.evidence.outcome import Hit, Limits, Outcome, Progress, Status
 from oneleader.modelcheck.native.bindings.checkpoint import RESUMED_REMARK, CheckpointError, get_checkpoint_path
 from oneleader.modelcheck.native.bindings.engine import Explorer, Words
 from oneleader.modelcheck.native.bindings.shard import ShardStatistics

@@ -8,7 +8,7 @@ from operator import or_
 
 import msgspec
 
-from oneleader.modelcheck.base.outcome import Hit, Outcome, Status
+from oneleader.modelcheck.evidence.outcome import Hit, Outcome, Status
 from oneleader.modelcheck.native.bindings.engine import Words
 from oneleader.modelcheck.native.bindings.shard import ShardStatistics
 from oneleader.modelcheck.native.generation.emit import ModelSource

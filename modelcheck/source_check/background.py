@@ -12,10 +12,10 @@ from itertools import islice
 from typing import Any
 
 from oneleader.build_id import build_id
-from oneleader.modelcheck.base.earlier_runs import Store, is_reuse_enabled
 from oneleader.modelcheck.base.jobs import Job, can_fork, start_job
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.checkpoint.serialization import digest
+from oneleader.modelcheck.base.store.earlier_runs import Store, is_reuse_enabled
+from oneleader.modelcheck.base.store.serialization import digest
 from oneleader.modelcheck.source_check.result import TYPED_FORM, SourceCheck
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import renumber_locals

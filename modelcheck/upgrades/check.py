@@ -15,14 +15,15 @@ from itertools import groupby
 
 from oneleader.modelcheck.analysis.reductions import REBASED
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
-from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.store.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.evidence.outcome import Status
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.needs import Need, merge_needs, rename_inputs
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.schedule.background import BackgroundExplorer
 from oneleader.modelcheck.search.schedule.checks import Options, explore, plan_models, recall_check, run_check
-from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict, collect_needs
+from oneleader.modelcheck.search.verdict import Exploration, Verdict, collect_needs
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.modelcheck.source_check.background import check_source

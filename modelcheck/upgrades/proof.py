@@ -11,8 +11,8 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from oneleader.modelcheck.base.budgets import CLAUSE_SEARCH_SECONDS, UPGRADE_PROOF_SECONDS
-from oneleader.modelcheck.base.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.evidence.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.proof.prove import ProofOptions, prove_or_refute
 from oneleader.modelcheck.proof.purpose import ONLY_SAFETY
 from oneleader.modelcheck.proof.task import ProofTask

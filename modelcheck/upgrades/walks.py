@@ -9,12 +9,13 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import STOP_ERRORS
+from oneleader.modelcheck.evidence.outcome import Status
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
 from oneleader.modelcheck.search.random_runs.walks import find_walk_violation
-from oneleader.modelcheck.search.verdict import Answer, Verdict
+from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster, Sizes
 from oneleader.modelcheck.upgrades.quorums import map_disjoint_quorums

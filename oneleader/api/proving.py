@@ -24,14 +24,14 @@ from oneleader.api.errors import (
 from oneleader.api.guarantees import describe_peer_restoring, name_standings, prove_node_guarantees
 from oneleader.api.results import Counterexample, Progress, Result, ignore
 from oneleader.modelcheck.base.run import RunContext, call_once_after
+from oneleader.modelcheck.base.words import COLUMNS
+from oneleader.modelcheck.evidence.table import Mark
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.proof.explain import counterexamples
-from oneleader.modelcheck.proof.explain.as_text import describe_proof
 from oneleader.modelcheck.proof.explain.clause_check import ClauseResult
 from oneleader.modelcheck.proof.explain.counterexamples import ProofFailure
+from oneleader.modelcheck.proof.explain.facts import ANSWERS, tabulate_proof
 from oneleader.modelcheck.proof.explain.findings import Announcement, Diagnosis
-from oneleader.modelcheck.proof.explain.proof_table import ANSWERS, tabulate_proof
-from oneleader.modelcheck.proof.explain.verdict_json import proof_to_json
 from oneleader.modelcheck.proof.explain.write_certificate import (
     CertificateOptions,
     save_certificate,
@@ -61,8 +61,13 @@ from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarant
 from oneleader.modelcheck.proof.trusted.scope import ANY, MAX_SIZE, expand_size, make_proof_setting, resolve_assumptions
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.modelcheck.render.conditions import describe_timely_findings, warn_of_timely_findings
-from oneleader.modelcheck.render.layout import COLUMNS
-from oneleader.modelcheck.search.table import Mark
+from oneleader.modelcheck.render.proof.as_text import describe_proof
+from oneleader.modelcheck.render.proof.verdict_json import proof_to_json
+from oneleader.modelcheck.render.proof.warnings import (
+    warn_about_compiler,
+    warn_about_other_sizes,
+    warn_about_unreached_code,
+)
 from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.modelcheck.source_check.background import check_source
@@ -481,9 +486,9 @@ def run_proof(plan: ProofPlan, run: RunContext, listener: ProofListener = ProofL
         if is_any_proved and task.verdicts:
             vacuity, warnings = counterexamples.judge_premises(protocol, plan.options, run)
             failure = vacuity or failure
-            warnings += counterexamples.warn_about_unreached_code(task.verdicts, plan.options.sizes)
-        warnings += counterexamples.warn_about_other_sizes(task.verdicts)
-        warnings += () if proof.proved else counterexamples.warn_about_compiler()
+            warnings += warn_about_unreached_code(task.verdicts, plan.options.sizes)
+        warnings += warn_about_other_sizes(task.verdicts)
+        warnings += () if proof.proved else warn_about_compiler()
     result = session.make_result(proof, failure, warnings)
     given = {claim.name for claim in extended.properties} - {claim.name for claim in protocol.properties}
     if result.counterexample and result.counterexample.violated_property in given:

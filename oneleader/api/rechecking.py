@@ -19,8 +19,7 @@ from oneleader.api.errors import (
 from oneleader.api.generability import find_generation_obstacle
 from oneleader.api.results import Progress, Result, ignore
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.explain.recheck_json import recheck_to_json
-from oneleader.modelcheck.proof.explain.recheck_text import describe_recheck
+from oneleader.modelcheck.base.words import COLUMNS
 from oneleader.modelcheck.proof.trusted.answers import EXIT_STATUS
 from oneleader.modelcheck.proof.trusted.certificate.manifest import InvalidCertificateError
 from oneleader.modelcheck.proof.trusted.certificate.recheck import CertificateVerdict, recheck_answer
@@ -28,7 +27,8 @@ from oneleader.modelcheck.proof.trusted.certificate.recheck import recheck as re
 from oneleader.modelcheck.proof.trusted.certificate.verify_size import Cvc5Options, SizeCheckResult
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import describe_missing_node
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
-from oneleader.modelcheck.render.layout import COLUMNS
+from oneleader.modelcheck.render.proof.recheck_json import recheck_to_json
+from oneleader.modelcheck.render.proof.recheck_text import describe_recheck
 from oneleader.spec.protocol import Protocol
 
 

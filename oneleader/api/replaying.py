@@ -9,11 +9,11 @@ from typing import Any
 from oneleader.api.errors import InputError, public
 from oneleader.api.results import CHART_COLUMNS, Counterexample, Result
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.base.words import format_heading, format_section, join_words
 from oneleader.modelcheck.proof.explain.saved_violations import save_violation
 from oneleader.modelcheck.render.environment import state_model
 from oneleader.modelcheck.render.facts import Summary, format_briefly
 from oneleader.modelcheck.render.last_state import format_last_state
-from oneleader.modelcheck.render.layout import format_heading, format_section, join_words
 from oneleader.modelcheck.replay import regression
 from oneleader.modelcheck.replay.regression import Regression, ReplayAnswer
 from oneleader.modelcheck.replay.run import ReplayError, find_differing_assumptions

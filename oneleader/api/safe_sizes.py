@@ -7,8 +7,9 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
-from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
+from oneleader.modelcheck.base.store.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.established import load_records
 from oneleader.modelcheck.proof.invariants.common.clause_source import FIRST_SIZE
 from oneleader.modelcheck.proof.prove import ProofOptions, prove_or_refute
@@ -28,7 +29,7 @@ from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
 from oneleader.modelcheck.search.schedule.plan import CHEAPEST_FIRST
 from oneleader.modelcheck.search.schedule.runner import Runner
 from oneleader.modelcheck.search.schedule.tasks import Request
-from oneleader.modelcheck.search.verdict import Answer, Verdict
+from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.modelcheck.source_check.pending import check_source_beside
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.runtime.protocol.scope import Counts

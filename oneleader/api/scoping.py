@@ -25,6 +25,7 @@ from oneleader.api.safe_sizes import Cluster, SafetyViolationError, prove_sizes,
 from oneleader.api.vetting import Vetting, format_check_command, list_checks
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.table import Table
 from oneleader.modelcheck.native.compilation.build import identify_compilers
 from oneleader.modelcheck.proof.explain.saved_violations import save_violation
 from oneleader.modelcheck.proof.invariants.common.clause_source import FIRST_SIZE
@@ -36,7 +37,6 @@ from oneleader.modelcheck.proof.trusted.scope import MAX_SIZE, expand_size
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.modelcheck.render.next_steps import format_size_assumption
 from oneleader.modelcheck.search.models import list_sizes
-from oneleader.modelcheck.search.table import Table
 from oneleader.modelcheck.semantics.initial_states import is_size_allowed
 from oneleader.runtime.protocol.scope import Counts, PackageScope, covers, describe_sizes
 from oneleader.spec.analysis.founders import find_founder_variables

@@ -13,24 +13,23 @@ from oneleader.api.real_faults import add_real_faults, has_restart, include_real
 from oneleader.api.results import Counterexample
 from oneleader.api.safe_sizes import Cluster, list_safe_clusters
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import raise_if_interrupted
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
+from oneleader.modelcheck.base.words import join_words
+from oneleader.modelcheck.evidence.outcome import raise_if_interrupted
+from oneleader.modelcheck.evidence.table import Answer, Table
 from oneleader.modelcheck.proof.established import list_safety_proofs, load_records
 from oneleader.modelcheck.proof.explain.counterexamples import derive_check
 from oneleader.modelcheck.proof.explain.saved_violations import load_violation, save_violation
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
-from oneleader.modelcheck.render.check_table import tabulate_run
 from oneleader.modelcheck.render.conditions import warn_of_timely_findings
-from oneleader.modelcheck.render.layout import join_words
 from oneleader.modelcheck.render.next_steps import format_size_assumption
-from oneleader.modelcheck.render.vacuity import describe_unreached
 from oneleader.modelcheck.render.violation import format_violation
+from oneleader.modelcheck.search.advice.vacuity import describe_unreached
+from oneleader.modelcheck.search.facts import tabulate_run
 from oneleader.modelcheck.search.models import list_sizes
 from oneleader.modelcheck.search.options import build_default_options
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
 from oneleader.modelcheck.search.random_runs.walks import find_walk_violation
-from oneleader.modelcheck.search.table import Table
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.builtin import is_correct_built_in, is_proved_built_in
 from oneleader.spec.diagnostics import SpecError

@@ -12,18 +12,17 @@ from importlib.metadata import version as installed
 import msgspec
 
 from oneleader.build_id import describe_build
-from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.base.words import count
+from oneleader.modelcheck.evidence.outcome import Status
+from oneleader.modelcheck.evidence.table import Answer, Table
 from oneleader.modelcheck.fault_tolerance.excuses import list_excuses
 from oneleader.modelcheck.native.compilation.build import find_quick_compiler
 from oneleader.modelcheck.proof.trusted.clauses import USER_CLAUSES_HEADING
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.proof.trusted.solvers import z3_version
-from oneleader.modelcheck.render.layout import count
 from oneleader.modelcheck.render.table_json import convert_table
 from oneleader.modelcheck.search.no_compiler import has_compiler
-from oneleader.modelcheck.search.table import Table
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.report.archive import ENDING
 from oneleader.report.assumptions import define_terms, describe_trusted_base, list_assumptions
 from oneleader.report.changes import build_changes_section

@@ -12,9 +12,10 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
-from oneleader.modelcheck.base.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.base.store.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.evidence.outcome import Limits, raise_if_interrupted
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.explain.saved_violations import (
     InvalidViolationError,
     load_violation,
@@ -34,7 +35,7 @@ from oneleader.modelcheck.search.schedule.evidence import SafetyProof
 from oneleader.modelcheck.search.schedule.plan import MODEL_BY_MODEL, REFUTATION, REPEATABLE
 from oneleader.modelcheck.search.schedule.runner import Runner
 from oneleader.modelcheck.search.schedule.tasks import Request
-from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
+from oneleader.modelcheck.search.verdict import Exploration, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.source_check.pending import defer_checks, wait_for_checks

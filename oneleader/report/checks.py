@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from oneleader.modelcheck.base.outcome import Status
-from oneleader.modelcheck.render.report import describe_bounds, format_exploration
+from oneleader.modelcheck.evidence.outcome import Status
+from oneleader.modelcheck.render.report import format_exploration
 from oneleader.modelcheck.search.answers import describe_tested
+from oneleader.modelcheck.search.models import describe_bounds
 from oneleader.modelcheck.search.verdict import Exploration, Verdict
 from oneleader.report.model import CheckSection, ExplorationRow, Point, state
 from oneleader.report.phrases import describe_founders, describe_sizes, find_founders, join_statements

@@ -10,6 +10,7 @@ from dataclasses import replace
 from itertools import groupby
 from typing import assert_never
 
+from oneleader.modelcheck.evidence.table import Answer, Table
 from oneleader.modelcheck.liveness.models.bounded_response_model import has_stricter_timing, list_omitted_causes
 from oneleader.modelcheck.liveness.results import BoundedResponseResult, DisturbanceCount, StaysResult
 from oneleader.modelcheck.proof.trusted.recovery.claims import ELECTION_CLAIMS
@@ -22,9 +23,7 @@ from oneleader.modelcheck.render.labels import name_property
 from oneleader.modelcheck.render.outages import format_time, list_slower_goals, select_figures
 from oneleader.modelcheck.search.needless_elections import select_deposing, sum_needless_elections
 from oneleader.modelcheck.search.outage_figures import count_given_up
-from oneleader.modelcheck.search.table import Table
 from oneleader.modelcheck.search.verdict import (
-    Answer,
     Exploration,
     Result,
     collect_full_links,

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.results import Reason, TimelyResult
 from oneleader.modelcheck.proof.explain.counterexamples import describe_violation
 from oneleader.modelcheck.proof.explain.saved_violations import is_liveness_violation
@@ -18,10 +19,11 @@ from oneleader.modelcheck.proof.trusted.certificate.manifest import CertificateC
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import MEMBERSHIP_THEOREM
 from oneleader.modelcheck.render.chart import render_chart
-from oneleader.modelcheck.render.conditions import FAILS_WITH_TIMERS, warn_of_timely_findings
+from oneleader.modelcheck.render.conditions import warn_of_timely_findings
+from oneleader.modelcheck.search.conditions import FAILS_WITH_TIMERS
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.random_runs import timely_runs
-from oneleader.modelcheck.search.verdict import Answer, Verdict
+from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.modelcheck.traces.trace import Trace

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
+from oneleader.modelcheck.evidence.table import Answer, Cell
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof, split_goal
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
-from oneleader.modelcheck.search.table import Cell
-from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict
+from oneleader.modelcheck.search.verdict import Exploration, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.traces.trace import Trace

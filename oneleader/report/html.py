@@ -18,7 +18,8 @@ import msgspec
 from jinja2 import Environment, StrictUndefined, Template
 from markupsafe import Markup, escape
 
-from oneleader.modelcheck.search.verdict import STANDARD, Answer, Result
+from oneleader.modelcheck.evidence.table import Answer
+from oneleader.modelcheck.search.verdict import STANDARD, Result
 from oneleader.report.model import (
     ClaimStatus,
     Coverage,

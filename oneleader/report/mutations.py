@@ -16,9 +16,9 @@ from oneleader.addons.mutate.classify import (
     UnclassifiedMutant,
 )
 from oneleader.addons.mutate.survey import OriginalViolatedError, Survey, SurveyRun
-from oneleader.modelcheck.base.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.render.layout import count
+from oneleader.modelcheck.base.words import count
+from oneleader.modelcheck.evidence.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
 from oneleader.modelcheck.semantics.properties import LEADER_HOLDS_QUORUM, ONE_LEADER_PER_TOKEN
 from oneleader.modelcheck.traces.trace import Trace

@@ -6,8 +6,7 @@ import importlib.util
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING
 
-from oneleader.modelcheck.search.table import Cell
-from oneleader.modelcheck.search.verdict import Answer
+from oneleader.modelcheck.evidence.table import Answer, Cell
 from oneleader.modelcheck.trace_validation.monitor import PropertyViolatedError, list_unchecked_properties
 from oneleader.report.evidence import RefutedProperty
 from oneleader.report.model import ComparisonSection, Row, StepDuration

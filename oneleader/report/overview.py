@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Sequence
 
+from oneleader.modelcheck.evidence.table import NO_DEAD_CODE, Mark, Size, Table
 from oneleader.modelcheck.render.verdict_table import NOT_CHECKED
-from oneleader.modelcheck.search.table import NO_DEAD_CODE, Mark, Size, Table
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.report.evidence import SOMEBODY_LEADS
 from oneleader.report.model import Overview, OverviewRow, Text, state

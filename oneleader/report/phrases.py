@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 
 from oneleader.modelcheck.liveness.models.needs import Need
 from oneleader.modelcheck.render.claims import is_token_a_term
-from oneleader.modelcheck.render.report import describe_bounds
+from oneleader.modelcheck.search.models import describe_bounds
 from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.renaming import are_all_founders

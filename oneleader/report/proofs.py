@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
+from oneleader.modelcheck.base.words import count
 from oneleader.modelcheck.proof.invariants.common.inferred_clauses import LEARNED_ROLE
 from oneleader.modelcheck.proof.trusted.certificate.manifest import CertificateContents, ClaimedSize, ClaimGroup
 from oneleader.modelcheck.proof.trusted.scope import ANY, expand_size
 from oneleader.modelcheck.proof.trusted.statements import extract_claim_names, format_fault_kinds
-from oneleader.modelcheck.render.layout import count
 from oneleader.report.evidence import ProvedProperties
 from oneleader.report.model import Clause, Obligation, ProofPart, ProvedSize, Text, state
 from oneleader.report.phrases import describe_sizes

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from typing import NamedTuple, assert_never
 
+from oneleader.modelcheck.evidence.table import Mark, Table
 from oneleader.modelcheck.liveness.models.bounded_response_model import has_stricter_timing
 from oneleader.modelcheck.liveness.results import LeadsToResult
 from oneleader.modelcheck.proof.trusted.recovery.schedule import split_goal
-from oneleader.modelcheck.search.table import Mark, Table
 from oneleader.modelcheck.search.verdict import STANDARD, Exploration, PropertyResult, Result, collect_needs
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.report.environment import describe_pace

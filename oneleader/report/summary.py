@@ -9,8 +9,8 @@ from __future__ import annotations
 import textwrap
 from collections.abc import Iterable, Iterator
 
+from oneleader.modelcheck.base.words import count, join_words
 from oneleader.modelcheck.render.labels import name_property
-from oneleader.modelcheck.render.layout import count, join_words
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.report.model import ClaimStatus, OwnClaim, Report, Statement, Text, get_kind
 from oneleader.report.properties import INVARIANT, PROVED, PROVED_FOR

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
+from oneleader.modelcheck.evidence.table import Cell, Mark, Table, merge_tables
 from oneleader.modelcheck.liveness.models.needs import describe_needs
 from oneleader.modelcheck.proof.trusted.encode.claims import MINORITY_CANNOT_ELECT
 from oneleader.modelcheck.proof.trusted.recovery.claims import describe_inputs
 from oneleader.modelcheck.proof.trusted.recovery.schedule import split_goal
 from oneleader.modelcheck.proof.trusted.scope import expand_size
 from oneleader.modelcheck.proof.trusted.statements import format_fault_kinds
-from oneleader.modelcheck.render.check_table import tabulate_checks
-from oneleader.modelcheck.search.table import Cell, Mark, Table, merge_tables
+from oneleader.modelcheck.search.facts import tabulate_checks
 from oneleader.modelcheck.search.verdict import attach_timely_results, collect_needs
 from oneleader.modelcheck.semantics.properties import FAILURE, STANDARD_TEXTS
 from oneleader.report.evidence import SOMEBODY_LEADS, Evidence

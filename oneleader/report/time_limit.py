@@ -13,11 +13,11 @@ from dataclasses import replace
 from functools import partial
 
 from oneleader.modelcheck.base.run import OutOfTimeError
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.schedule.attempts import describe_evidence
 from oneleader.modelcheck.search.schedule.evidence import Evidence
 from oneleader.modelcheck.search.schedule.tasks import LivenessStage, Plan, Round, SafetyStage, Stage, Task
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.protocol import Property
 
 

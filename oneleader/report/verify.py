@@ -23,7 +23,7 @@ import msgspec
 from oneleader import __version__
 from oneleader.build_id import is_this_build
 from oneleader.modelcheck.base.rounding import adopt_rounding
-from oneleader.modelcheck.search.verdict import Answer
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.report.changes import build_changes_section, find_built_in_baseline, is_authentic
 from oneleader.report.earlier import formulas, runs
 from oneleader.report.earlier.conversion import convert_content, convert_words

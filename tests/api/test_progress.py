@@ -2,8 +2,8 @@
 
 from types import SimpleNamespace
 
-from oneleader.modelcheck.base.outcome import Progress
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.outcome import Progress
 from oneleader.modelcheck.search.safety import searcher
 
 

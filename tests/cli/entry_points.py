@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.base import earlier_runs
-from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
+from oneleader.modelcheck.base.store import earlier_runs
+from oneleader.modelcheck.evidence.table import EXIT_STATUS, Answer
 from oneleader.tools.explorer.settings import Settings
 from oneleader.tools.explorer.verdict import check_spec
 from tests.support.commands import run_cli

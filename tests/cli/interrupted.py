@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from oneleader.cli.main import main
-from oneleader.modelcheck.checkpoint.result_cache import CacheEntry, ResultCache
+from oneleader.modelcheck.base.store.result_cache import CacheEntry, ResultCache
 from tests.support.random_tests import skip_random_tests
 
 

@@ -9,11 +9,11 @@ from oneleader import api
 from oneleader.cli.nodes.simulate import build_world
 from oneleader.cli.options.nodes import SimulateOptions
 from oneleader.cli.shared.simulation_options import parse_cluster_sizes
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.advice.minimal_faults import find_minimal_faults
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions, Options
 from oneleader.modelcheck.search.schedule.checks import run_check
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.sizing.compare.result import ProofStatus
 from oneleader.sizing.compare.sizes import check_after
 from oneleader.spec.analysis.founders import founders_among

@@ -12,8 +12,9 @@ from click.exceptions import Exit
 from oneleader import api
 from oneleader.api.generating import GeneratedPackage
 from oneleader.cli.nodes import run_node
-from oneleader.modelcheck.base import earlier_runs, jobs
+from oneleader.modelcheck.base import jobs
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.base.store import earlier_runs
 from oneleader.modelcheck.proof import prove
 from oneleader.modelcheck.proof.explain import counterexamples
 from oneleader.modelcheck.proof.explain.saved_violations import (

@@ -10,12 +10,12 @@ from typing import Any
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.proof.explain import caveats as proof_caveats
-from oneleader.modelcheck.proof.explain.as_text import summarize_proof
 from oneleader.modelcheck.render.caveats import list_assumptions, list_conditions, list_gaps
 from oneleader.modelcheck.render.columns import group_by_column, merge_sizes
 from oneleader.modelcheck.render.environment import state_timing
 from oneleader.modelcheck.render.facts import Fact
+from oneleader.modelcheck.render.proof import caveats as proof_caveats
+from oneleader.modelcheck.render.proof.as_text import summarize_proof
 from oneleader.modelcheck.render.summary import describe_findings, summarize_findings
 from tests.compiler import needs_compiler
 from tests.golden import assert_golden

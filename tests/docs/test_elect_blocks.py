@@ -12,8 +12,8 @@ import textwrap
 
 import pytest
 
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.formatting.format import format_source
 from oneleader.spec.formatting.render import render

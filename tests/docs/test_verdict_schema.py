@@ -10,11 +10,12 @@ import pytest
 from jsonschema import Draft202012Validator
 from referencing import Registry, Resource
 
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.render.verdict_json import verdict_to_json
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer, Verdict
+from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.overrides import check_from, parse_faults, parse_network
 from oneleader.spec.typechecking.typecheck import check

@@ -4,7 +4,7 @@ from dataclasses import replace
 from functools import cache
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
-from oneleader.modelcheck.base.outcome import Hit, Limits
+from oneleader.modelcheck.evidence.outcome import Hit, Limits
 from oneleader.modelcheck.search.safety.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import CheckedProperty

@@ -7,7 +7,7 @@ from hypothesis import HealthCheck, Phase, assume, settings
 from oneleader.addons.diff import reference
 from oneleader.addons.diff.result import SearchResult
 from oneleader.addons.diff.trace_inclusion import InclusionProblem
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from tests.support.profiles import examples
 
 SLOW = (HealthCheck.too_slow, HealthCheck.data_too_large, HealthCheck.filter_too_much)

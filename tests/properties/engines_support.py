@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from hypothesis import HealthCheck, Phase, settings
 
-from oneleader.modelcheck.base.outcome import Limits, Outcome
+from oneleader.modelcheck.evidence.outcome import Limits, Outcome
 from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch
 from oneleader.modelcheck.search.safety.python_engine import PythonSearch
 from tests.properties.protocols import Explored

@@ -10,7 +10,7 @@ from random import Random
 from hypothesis import strategies as st
 
 from oneleader.modelcheck.analysis.reductions import ALL, compute_reductions, steps_commute
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch, build_explorer
 from oneleader.modelcheck.native.partial_order.expand_trace import as_asked, expand_trace
 from oneleader.modelcheck.semantics.model import Model

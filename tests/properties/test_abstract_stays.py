@@ -7,7 +7,7 @@ import pytest
 from hypothesis import HealthCheck, Phase, assume, event, given, settings
 from hypothesis import strategies as st
 
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.models.model_preparation import reads_leader_history
 from oneleader.modelcheck.liveness.searches.stays import check_stays
 from oneleader.spec.diagnostics import SpecError

@@ -5,9 +5,9 @@ from random import Random
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer
 
 pytestmark = pytest.mark.slow
 

@@ -8,9 +8,9 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.analysis import number_bounds
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer
 from tests.released.proofs_support import check_report
 
 pytestmark = pytest.mark.slow

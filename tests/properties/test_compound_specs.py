@@ -5,7 +5,7 @@ import pytest
 from oneleader import api
 from oneleader.api.generating import generate_and_validate
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.native.bindings.engine import build_explorer
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.search.safety.python_engine import PythonSearch

@@ -17,7 +17,7 @@ from oneleader.addons.diff.result import DivergentRun
 from oneleader.addons.diff.search import search_natively
 from oneleader.addons.diff.trace_inclusion import InclusionProblem, StatePair, build_initial_event
 from oneleader.addons.mutate.operators import SourceText, iter_edits
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.search.schedule.checks import Options
 from oneleader.modelcheck.semantics.model import Model, State, Step
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step

@@ -15,11 +15,11 @@ from hypothesis import strategies as st
 from oneleader.addons.export.instance import InexpressibleError
 from oneleader.addons.export.murphi.program import export_murphi
 from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, Reductions, compute_reductions
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.native.bindings.engine import build_explorer
 from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, explore
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.renaming import canonicalize, count_orbits, list_permutations, orbit, permute_state
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.protocol import PropertyKind

@@ -13,9 +13,9 @@ from oneleader import api
 from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.analysis.flooding import can_flood
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.compilation_check.flooding import FloodingComparison
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.native.bindings.engine import compile_tiered
 from oneleader.modelcheck.native.compilation import build
 from oneleader.modelcheck.native.generation.partial_order import TOO_MUCH

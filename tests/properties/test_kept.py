@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given, settings
 
 from oneleader.modelcheck.analysis.reductions import compute_reductions
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.native.bindings.checkpoint import CheckpointedSearch, compile_with_checkpoints
 from oneleader.modelcheck.native.bindings.engine import NativeSearch
 from oneleader.modelcheck.native.generation.emit import emit

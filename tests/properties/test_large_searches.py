@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from oneleader.modelcheck.analysis.abstraction import SLICED, find_abstraction
 from oneleader.modelcheck.analysis.reductions import ALL, compute_reductions, steps_commute
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.liveness.graphs.compilation import compile_with_goals
 from oneleader.modelcheck.liveness.graphs.packed_graph import open_graph
 from oneleader.modelcheck.liveness.models.model_preparation import prepare_model, reads_messages

@@ -11,7 +11,7 @@ from hypothesis import assume, event, given
 from hypothesis import strategies as st
 
 from oneleader.modelcheck.analysis.reductions import ALL, REBASED, Reductions, compute_reductions
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.graphs.arrays import read_recovery_flags
 from oneleader.modelcheck.liveness.graphs.compilation import compile_with_goals

@@ -24,11 +24,12 @@ from oneleader.addons.mutate.classify import (
     UnclassifiedMutant,
 )
 from oneleader.addons.mutate.mutants import Mutation, generate_mutants
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.advice import iterative_bounds
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer, Verdict
+from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source

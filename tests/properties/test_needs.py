@@ -9,7 +9,7 @@ import pytest
 from hypothesis import assume, event, given
 from hypothesis import strategies as st
 
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.models.model_preparation import prepare_model, remove_inputs
 from oneleader.modelcheck.liveness.models.needs import (
     OLD_MESSAGES,

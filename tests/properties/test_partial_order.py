@@ -16,7 +16,7 @@ from hypothesis import strategies as st
 
 from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.native.bindings.engine import build_explorer
 from oneleader.modelcheck.native.compilation import build
 from oneleader.modelcheck.search.models import build_models

@@ -9,7 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.check import liveness_properties
 from oneleader.modelcheck.search.schedule.checks import Options, explore
 from oneleader.modelcheck.sharded.search import Distribution

@@ -9,7 +9,7 @@ from hypothesis import HealthCheck, Phase, assume, event, given, settings
 from hypothesis import strategies as st
 
 from oneleader import api
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.reference.recovers import crash_and_heal
 from oneleader.modelcheck.liveness.searches.recovers import check_recovers
 from oneleader.modelcheck.proof.search.recovery.bounded import prove_recovers

@@ -6,11 +6,11 @@ import pytest
 from hypothesis import event, given, settings
 
 from oneleader.modelcheck.analysis.reductions import compute_reductions
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.native.bindings.random_walk import compile_walker, walk
 from oneleader.modelcheck.search.options import Sampling
 from oneleader.modelcheck.search.schedule.checks import Options, explore
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.traces.trace import is_behaviour
 from tests.compiler import needs_compiler
 from tests.properties.engines_support import drawn, lengths, referred

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from oneleader.modelcheck.analysis.reductions import ALWAYS_ARMED, DEAD_MESSAGES, REBASED, compute_reductions
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch, find_epochs, lower_epochs
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.graphs.arrays import copy_edges
 from oneleader.modelcheck.liveness.graphs.compilation import compile_with_goals
 from oneleader.modelcheck.liveness.graphs.fair_scc import BEYOND

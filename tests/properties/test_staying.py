@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.searches.recovers import check_recovers
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.specs import claim_of, model, recovered

@@ -11,7 +11,7 @@ from hypothesis import Phase as Stage
 from hypothesis import strategies as st
 
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.graphs.packed_graph import SearchStoppedError
 from oneleader.modelcheck.liveness.models.bounded_response_model import build_bounded_response_model

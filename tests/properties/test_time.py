@@ -8,10 +8,10 @@ import pytest
 from hypothesis import given
 
 from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, Reductions, compute_reductions
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.native.bindings.engine import build_explorer
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, explore
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.modelcheck.semantics.renaming import count_orbits
 from oneleader.modelcheck.traces.trace import is_behaviour

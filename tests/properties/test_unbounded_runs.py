@@ -7,7 +7,7 @@ from hypothesis import HealthCheck, Phase, assume, event, given, settings
 from hypothesis import strategies as st
 
 from oneleader.modelcheck.analysis.reductions import ALL
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.check import check_liveness, liveness_properties
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import Options

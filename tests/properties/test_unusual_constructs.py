@@ -15,7 +15,7 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.analysis.reductions import ALL, Reductions, compute_reductions
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.native.bindings.engine import NumberOverflowError, build_explorer
 from oneleader.modelcheck.native.states.state_layout import UnsupportedModelError
 from oneleader.modelcheck.proof.prove import ProofOptions, prove

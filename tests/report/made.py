@@ -8,10 +8,11 @@ from functools import cache
 
 from oneleader.codegen.python.package import generate_package
 from oneleader.codegen.python.template_values import RuntimeSupport
-from oneleader.modelcheck.base.outcome import Outcome, Status
+from oneleader.modelcheck.evidence.outcome import Outcome, Status
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.search.schedule.checks import Options
-from oneleader.modelcheck.search.verdict import Answer, Coverage, Exploration, PropertyResult, Result, Verdict
+from oneleader.modelcheck.search.verdict import Coverage, Exploration, PropertyResult, Result, Verdict
 from oneleader.modelcheck.semantics.properties import STANDARD_TEXTS
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.modelcheck.traces.trace import Trace

@@ -9,7 +9,8 @@ from pathlib import Path
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.evidence.outcome import Status
+from oneleader.modelcheck.evidence.table import Cell, Mark
 from oneleader.modelcheck.liveness.models.needs import Need
 from oneleader.modelcheck.liveness.results import BoundedResponseResult, Reason
 from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, RecoveryProof, Round, Strategy
@@ -17,7 +18,6 @@ from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarant
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.table import Cell, Mark
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.report import claims, edit, phrases
 from oneleader.report.checks import build_check_section

@@ -7,7 +7,7 @@ import msgspec
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.render.labels import summarize_properties
 from oneleader.modelcheck.search.advice.premises import find_unmet_premises
 from oneleader.modelcheck.search.models import build_models

@@ -10,11 +10,12 @@ import pytest
 from oneleader.addons.export.murphi.program import export_murphi
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.package import generate_package
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
+from oneleader.modelcheck.search.verdict import Result, Verdict
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.runtime.protocol.steps import Reset
 from oneleader.spec.source import Source

@@ -2,9 +2,9 @@
 
 import pytest
 
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.formatting.format import format_source
 from oneleader.spec.source import Source
 from oneleader.spec.template import new_spec

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections import deque
 from contextlib import suppress
 
-from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.liveness.graphs.packed_graph import CompiledModel, SearchStoppedError, open_graph
 from oneleader.modelcheck.liveness.models.needs import Aids
 from oneleader.modelcheck.liveness.models.phases import Phase

@@ -14,7 +14,7 @@ from ctypes import c_void_p
 from dataclasses import field
 from pathlib import Path
 
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.native.bindings.engine import Explorer
 from oneleader.modelcheck.native.source import declare_functions
 from oneleader.spec.immutable import immutable

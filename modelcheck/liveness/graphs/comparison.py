@@ -12,9 +12,9 @@ from ctypes import POINTER, byref, c_uint8, c_uint32, c_uint64
 from itertools import chain
 from typing import NamedTuple
 
-from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.compilation_check.comparison import MAX_STEPS, DifferenceError, iter_targets
 from oneleader.modelcheck.compilation_check.compiled import CompiledComparison
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.graphs.packed_graph import (
     APART,
     NO_STATE,

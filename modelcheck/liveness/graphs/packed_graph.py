@@ -12,8 +12,8 @@ from functools import cached_property, partial
 
 from oneleader.modelcheck.analysis.reductions import SYMMETRY, Reductions
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch
-from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.liveness.graphs.checkpoint import get_tape
 from oneleader.modelcheck.liveness.models.model_preparation import (
     is_channel_bound,

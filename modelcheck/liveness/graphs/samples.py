@@ -20,8 +20,8 @@ from functools import cache, partial
 
 from oneleader.modelcheck.analysis.reductions import compute_reductions
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import POLL_INTERVAL_SECONDS, RunContext
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.liveness.graphs.compilation import compile_with_goals
 from oneleader.modelcheck.liveness.graphs.packed_graph import (
     CompiledModel,

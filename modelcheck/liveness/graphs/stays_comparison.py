@@ -10,8 +10,8 @@ from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import replace
 from itertools import chain
 
-from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.compilation_check.comparison import Comparison, DifferenceError, iter_targets
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.graphs.arrays import read_recovery_flags
 from oneleader.modelcheck.liveness.graphs.packed_graph import Graph
 from oneleader.modelcheck.liveness.graphs.stays_graphs import IS_STALLED, Group, StaysGraphs

@@ -10,7 +10,7 @@ from dataclasses import replace
 from itertools import chain, product
 from typing import NamedTuple
 
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.graphs.packed_graph import NO_STATE, CompiledModel, Graph, open_graph
 from oneleader.modelcheck.liveness.graphs.steady_states import continue_without_inputs
 from oneleader.modelcheck.liveness.models.needs import list_inputs

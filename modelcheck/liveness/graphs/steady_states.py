@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.graphs.arrays import copy_edges, copy_edges_without_inputs, evaluate_goal
 from oneleader.modelcheck.liveness.graphs.fair_scc import BEYOND, Edges, compute_components, find_reachable
 from oneleader.modelcheck.liveness.graphs.packed_graph import CompiledModel, Graph, open_graph

@@ -29,7 +29,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from oneleader.modelcheck.analysis.reductions import ALL
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.liveness.counterexamples.dead_ends import TraceBuilder
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_late_run
 from oneleader.modelcheck.liveness.graphs.packed_graph import (

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 
 from oneleader.modelcheck.analysis.reductions import ALL
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.graphs.compilation import compile_with_goals
 from oneleader.modelcheck.liveness.graphs.packed_graph import (
     CompiledModel,

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.liveness.graphs.checkpoint import seconds_left
 from oneleader.modelcheck.liveness.results import LivenessResult
 from oneleader.modelcheck.semantics.model import Model

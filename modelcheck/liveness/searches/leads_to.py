@@ -39,7 +39,7 @@ from itertools import islice
 import numpy as np
 
 from oneleader.modelcheck.analysis.reductions import DEAD_MESSAGES
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.liveness.counterexamples.blocked_run import describe_steps, find_runaway
 from oneleader.modelcheck.liveness.counterexamples.dead_ends import replay_in_checked_model
 from oneleader.modelcheck.liveness.counterexamples.lassos import Lasso, RunBuilder

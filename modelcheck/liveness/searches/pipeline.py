@@ -13,7 +13,7 @@ from dataclasses import field, replace
 from itertools import count
 from typing import Any
 
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.liveness.graphs.checkpoint import seconds_left
 from oneleader.modelcheck.liveness.graphs.compilation import compile_with_goals
 from oneleader.modelcheck.liveness.graphs.packed_graph import (

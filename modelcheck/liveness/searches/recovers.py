@@ -28,8 +28,8 @@ from operator import eq
 
 from oneleader.modelcheck.analysis.reductions import ALL, steps_commute
 from oneleader.modelcheck.analysis.shiftable_numbers import find_epochs
-from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.compilation_check.requests import request_safety_check
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.liveness.counterexamples.blocked_run import (
     CHANNEL,
 )

@@ -12,8 +12,8 @@ from dataclasses import replace
 from functools import cache, partial
 
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.outcome import Status
 from oneleader.modelcheck.liveness.counterexamples.dead_end_check import DeadEndCheck
 from oneleader.modelcheck.liveness.counterexamples.dead_ends import (
     describe_unaided_run,

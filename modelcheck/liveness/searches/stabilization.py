@@ -27,7 +27,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from oneleader.modelcheck.analysis.reductions import ALL, ALWAYS_ARMED, DEAD_MESSAGES, SYMMETRY
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.counterexamples.dead_ends import replay_in_checked_model
 from oneleader.modelcheck.liveness.counterexamples.lassos import Lasso, RunBuilder
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_flapping

@@ -7,9 +7,9 @@ import json
 from collections.abc import Callable
 from pathlib import Path
 
-from oneleader.modelcheck.base.outcome import Limits, Outcome, Progress, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.signals import intercept_interrupts
+from oneleader.modelcheck.evidence.outcome import Limits, Outcome, Progress, Status
 from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch, compile_model
 from oneleader.modelcheck.native.generation.emit import ModelSource
 from oneleader.modelcheck.native.source import declare_functions, read_c_source

@@ -12,9 +12,9 @@ from functools import partial
 from typing import Self
 
 from oneleader.modelcheck.analysis.reductions import Reductions, compute_reductions
-from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, Progress, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.signals import intercept_interrupts
+from oneleader.modelcheck.evidence.outcome import Hit, Limits, Outcome, Progress, Status
 from oneleader.modelcheck.native.compilation.build import OPTIMISED, build, load
 from oneleader.modelcheck.native.compilation.tiers import Optimizer, load_tiered
 from oneleader.modelcheck.native.errors import NativeError

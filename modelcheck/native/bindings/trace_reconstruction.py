@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from oneleader.modelcheck.base.outcome import Hit
+from oneleader.modelcheck.evidence.outcome import Hit
 from oneleader.modelcheck.native.bindings.engine import Explorer, Words
 from oneleader.modelcheck.semantics.model import Model, State, Successor
 from oneleader.modelcheck.semantics.properties import FAILURE, is_hit_in_state, is_hit_in_step

@@ -5,7 +5,7 @@ from __future__ import annotations
 from ctypes import c_uint64
 from dataclasses import replace
 
-from oneleader.modelcheck.base.outcome import Hit
+from oneleader.modelcheck.evidence.outcome import Hit
 from oneleader.modelcheck.native.bindings.engine import Explorer, Words
 from oneleader.modelcheck.native.bindings.trace_reconstruction import reconstruct_trace, without_loops
 from oneleader.modelcheck.native.generation.partial_order import TOO_MUCH

@@ -18,8 +18,8 @@ from functools import cache
 from itertools import chain, islice, product
 from math import ceil
 
-from oneleader.modelcheck.base.outcome import Limits, Status, raise_if_interrupted
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.outcome import Limits, Status, raise_if_interrupted
 from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch, Words
 from oneleader.modelcheck.native.source import declare_functions
 

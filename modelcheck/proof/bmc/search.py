@@ -20,7 +20,7 @@ from functools import partial
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
-from oneleader.modelcheck.checkpoint.result_cache import CacheEntry, ResultCache
+from oneleader.modelcheck.base.store.result_cache import CacheEntry, ResultCache
 from oneleader.modelcheck.proof.bmc.step_templates import GroundStep
 from oneleader.modelcheck.proof.bmc.unroll import Unrolling
 from oneleader.modelcheck.proof.bmc.z3_session import Reply, Session

@@ -9,10 +9,11 @@ from dataclasses import field, fields, replace
 
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.cpu_budget import CpuBudget
-from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
-from oneleader.modelcheck.base.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.scheduler import Reason
+from oneleader.modelcheck.base.store.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.evidence.outcome import Limits, raise_if_interrupted
+from oneleader.modelcheck.evidence.table import NO_DEAD_CODE, Answer
 from oneleader.modelcheck.proof.search.attempts import ProofOptions, make_unattempted_proof
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration
@@ -27,13 +28,11 @@ from oneleader.modelcheck.proof.trusted.scope import (
     find_singleton_kinds,
     resolve_assumptions,
 )
-from oneleader.modelcheck.render.vacuity import describe_reached_elsewhere, describe_unreached
-from oneleader.modelcheck.render.violation import format_violation
+from oneleader.modelcheck.search.advice.vacuity import describe_unreached
 from oneleader.modelcheck.search.models import DERIVED_CHECK
 from oneleader.modelcheck.search.options import EngineOptions, Options, build_default_options, has_own_assumptions
 from oneleader.modelcheck.search.schedule.evidence import Evidence
-from oneleader.modelcheck.search.table import NO_DEAD_CODE
-from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
+from oneleader.modelcheck.search.verdict import Result, Verdict
 from oneleader.modelcheck.semantics.initial_states import describe_cluster, is_size_allowed
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.analysis.input_flow import find_nat_parameters
@@ -269,29 +268,6 @@ def judge_premises(
         reason = f"vacuous: {item.describe()}"
         return ProofFailure(None, reason, True, (item.premise.name,), sizes=models[-1].sizes, is_vacuity=True), ()
     return None, tuple(f"the proof may be vacuous, because {item.describe()}" for item in unmet if item.clusters)
-
-
-def warn_about_unreached_code(verdicts: Sequence[Verdict], requested: Sequence[int | None]) -> tuple[str, ...]:
-    """Return a warning for what only the checks of larger sizes than the requested ones may reach."""
-    checks = verdicts[0].protocol.checks
-    if tuple(drop_larger_sizes(checks, requested)) == checks:
-        return ()
-    return tuple(f"the proof may be vacuous for {text}" for text in describe_reached_elsewhere(verdicts))
-
-
-def warn_about_other_sizes(verdicts: Sequence[Verdict]) -> tuple[str, ...]:
-    """Return a warning about the first violation in checks whose sizes were not requested."""
-    reason = next((verdict.reason for verdict in verdicts if _is_refuted(verdict)), None)
-    return () if reason is None else (f"with a cluster size that was not requested, {format_violation(reason)}",)
-
-
-def warn_about_compiler() -> tuple[str, ...]:
-    """Return a warning for an undecided proof if no C compiler works, because most counterexamples then go unseen."""
-    from oneleader.modelcheck.search.no_compiler import diagnose_compiler
-
-    problem = diagnose_compiler()
-    slower = "the spec may have a bug that was missed, because the searches used the slower Python engine"
-    return () if problem is None else (f"{slower}: {problem}",)
 
 
 def _is_refuted(verdict: Verdict) -> bool:

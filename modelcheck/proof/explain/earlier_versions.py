@@ -16,8 +16,8 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.earlier_runs import Store
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
+from oneleader.modelcheck.base.store.earlier_runs import Store
 from oneleader.modelcheck.search.reuse import recall, remember
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.modelcheck.semantics.model import Model

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from oneleader.modelcheck.base.words import COLUMNS, format_section
 from oneleader.modelcheck.proof.invariants.relational.data_flow import list_quorum_tests
 from oneleader.modelcheck.proof.invariants.relational.derived_facts import (
     list_collecting_sets,
@@ -19,7 +20,6 @@ from oneleader.modelcheck.proof.trusted.effects import list_effects
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.rewrites.majorities import declare_majorities
 from oneleader.modelcheck.proof.trusted.statements import format_fault_kinds
-from oneleader.modelcheck.render.layout import COLUMNS, format_section
 from oneleader.spec import protocol as ir
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import ProcessType, SetType

@@ -7,8 +7,8 @@ from contextlib import suppress
 from dataclasses import replace
 
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.store.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.proof.explain import counterexamples
 from oneleader.modelcheck.proof.explain.counterexamples import ProofFailure

@@ -11,8 +11,8 @@ from operator import itemgetter
 from typing import TYPE_CHECKING
 
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.earlier_runs import Store, may_reuse
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
+from oneleader.modelcheck.base.store.earlier_runs import Store, may_reuse
 from oneleader.modelcheck.proof.explain.earlier_versions import (
     keep_run,
     load_kept_runs,

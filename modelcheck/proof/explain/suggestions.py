@@ -14,6 +14,7 @@ from functools import partial
 
 from oneleader.modelcheck.base.budgets import SUGGESTION_CHECK_SECONDS
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.explain.counterexamples import InvariantGap, ProofFailure, Suggestion, explore_checks
 from oneleader.modelcheck.proof.invariants.common.any_quorums import abstract_quorums
 from oneleader.modelcheck.proof.invariants.common.atom import make_sample
@@ -35,7 +36,7 @@ from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.obligations import list_state_properties, list_step_goals
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.scope import expand_size, find_singleton_kinds, resolve_assumptions
-from oneleader.modelcheck.search.verdict import Answer, Verdict
+from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.modelcheck.traces.trace import Trace

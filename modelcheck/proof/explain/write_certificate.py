@@ -31,6 +31,7 @@ from oneleader.modelcheck.proof.trusted.certificate.layout import (
     network_to_json,
     without_to_json,
 )
+from oneleader.modelcheck.proof.trusted.certificate.phrases import time_to_json
 from oneleader.modelcheck.proof.trusted.certificate.report import render_report
 from oneleader.modelcheck.proof.trusted.clauses import list_omitted_properties, omit_properties
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
@@ -53,7 +54,6 @@ from oneleader.modelcheck.proof.trusted.scope import format_size
 from oneleader.modelcheck.proof.trusted.solving.size_problem import ObligationResult, SizeProblem, SizeProof
 from oneleader.modelcheck.proof.trusted.solving.size_solver import SMALL_SIZE
 from oneleader.modelcheck.proof.trusted.statements import extract_claim_names, list_unproved_claims
-from oneleader.modelcheck.render.report import time_to_json
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
 from oneleader.outputs import kinds
 from oneleader.spec.analysis.constants import describe_assumption

@@ -9,7 +9,7 @@ from dataclasses import field
 from itertools import islice
 from pathlib import Path
 
-from oneleader.modelcheck.base.earlier_runs import RESULTS
+from oneleader.modelcheck.base.store.earlier_runs import RESULTS
 from oneleader.modelcheck.proof.search.clause_fitting import fit_clauses, has_enough_messages, parse_clauses
 from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration
 from oneleader.modelcheck.proof.trusted.encode.obligations import Uses

@@ -12,10 +12,10 @@ from dataclasses import replace
 import msgspec
 
 from oneleader import __version__
-from oneleader.modelcheck.base.earlier_runs import RESULTS
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.scheduler import Reason
-from oneleader.modelcheck.checkpoint.serialization import digest
+from oneleader.modelcheck.base.store.earlier_runs import RESULTS
+from oneleader.modelcheck.base.store.serialization import digest
 from oneleader.modelcheck.proof.search.attempts import ONLY_FIXED_SIZES, Attempts, list_unfinished_sizes, make_proof
 from oneleader.modelcheck.proof.trusted.clauses import (
     INFERRED_HEADING,

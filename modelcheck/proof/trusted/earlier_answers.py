@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from oneleader.modelcheck.base.earlier_runs import Store, is_reuse_enabled
+from oneleader.modelcheck.base.store.earlier_runs import Store, is_reuse_enabled
 
 STORE = Store("solver-answers", max_entries=10_000)
 DEFINITE_ANSWERS = ("sat", "unsat")

@@ -9,8 +9,8 @@ from functools import partial
 from oneleader.modelcheck.base.executor import call_worker, process_pool
 from oneleader.modelcheck.base.ray_executor import submit_to_cluster
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.store.result_cache import NO_CACHE, always
 from oneleader.modelcheck.base.threads import is_fork_safe
-from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE, always
 
 
 def map_forked[ItemT, ResultT](

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from oneleader.modelcheck.base.outcome import raise_if_interrupted
 from oneleader.modelcheck.base.run import OutOfTimeError
-from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE
+from oneleader.modelcheck.base.store.result_cache import NO_CACHE
+from oneleader.modelcheck.evidence.outcome import raise_if_interrupted
 from oneleader.modelcheck.native.compilation.build import UNOPTIMISED
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.safety.engines import EngineUnavailableError

@@ -13,9 +13,10 @@ from itertools import groupby
 
 from oneleader.modelcheck.analysis.flooding import keep_only_safety
 from oneleader.modelcheck.base.budgets import BLOCKING_BOUNDS_SECONDS
-from oneleader.modelcheck.base.outcome import Outcome, raise_if_interrupted
 from oneleader.modelcheck.base.run import STOP_ERRORS
-from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE
+from oneleader.modelcheck.base.store.result_cache import NO_CACHE
+from oneleader.modelcheck.evidence.outcome import Outcome, raise_if_interrupted
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.native.compilation.build import QUICKLY_COMPILED
 from oneleader.modelcheck.native.errors import NATIVE_ERRORS
 from oneleader.modelcheck.search.advice.iterative_bounds import iter_raisable_bounds
@@ -28,7 +29,7 @@ from oneleader.modelcheck.search.random_runs.walks import can_walk, recall_or_wa
 from oneleader.modelcheck.search.safety.engines import EngineUnavailableError
 from oneleader.modelcheck.search.safety.exploration import search_witnesses
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer, Verdict
+from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import LIVENESS_KINDS, Check, PropertyKind, Protocol, Row
 

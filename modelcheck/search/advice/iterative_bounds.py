@@ -11,11 +11,12 @@ from dataclasses import dataclass, replace
 from enum import Enum, auto
 from typing import NamedTuple
 
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bound
 from oneleader.modelcheck.search.models import DEFAULT_CHANNEL, configure
 from oneleader.modelcheck.search.safety.engines import EngineUnavailableError
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer, Verdict
+from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable

@@ -10,10 +10,11 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from itertools import combinations
 
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bound
 from oneleader.modelcheck.search.models import DEFAULT_CHANNEL, configure, list_configurations
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer, Exploration, Result
+from oneleader.modelcheck.search.verdict import Exploration, Result
 from oneleader.spec.environment import is_covered
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import LIVENESS_KINDS, Check, Network, Protocol, Row

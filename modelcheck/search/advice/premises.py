@@ -16,14 +16,15 @@ from itertools import cycle, islice
 
 from oneleader.modelcheck.analysis.premises import Premise, deny_premises
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import raise_if_interrupted
 from oneleader.modelcheck.base.run import OutOfTimeError
-from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE
+from oneleader.modelcheck.base.store.result_cache import NO_CACHE
+from oneleader.modelcheck.evidence.outcome import raise_if_interrupted
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.options import EngineOptions, Options
 from oneleader.modelcheck.search.reuse import recall_or_compute
 from oneleader.modelcheck.search.safety.engines import EngineUnavailableError
 from oneleader.modelcheck.search.safety.exploration import search_safety
-from oneleader.modelcheck.search.verdict import Answer, UnmetPremise, Verdict
+from oneleader.modelcheck.search.verdict import UnmetPremise, Verdict
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.modelcheck.semantics.model import Model, State, Successor
 from oneleader.modelcheck.semantics.properties import CheckedProperty, is_hit_in_state

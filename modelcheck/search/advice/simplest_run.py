@@ -10,8 +10,8 @@ from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import STOP_ERRORS
+from oneleader.modelcheck.evidence.outcome import Status
 from oneleader.modelcheck.search.advice.brief_search import limit_effort, search_briefly
 from oneleader.modelcheck.search.advice.minimal_faults import NETWORK_FAULTS
 from oneleader.modelcheck.search.options import Options

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 
-from oneleader.modelcheck.base.outcome import Hit, Outcome, SamplingInfo, Status
+from oneleader.modelcheck.evidence.outcome import Hit, Outcome, SamplingInfo, Status
 from oneleader.modelcheck.liveness.timely.runs import SEED
 from oneleader.modelcheck.liveness.timely.stalls import move_run
 from oneleader.modelcheck.search.options import Options

@@ -12,8 +12,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from oneleader.modelcheck.base.budgets import FIRST_TURN_WALKS, PROOF_INVARIANT_SECONDS
-from oneleader.modelcheck.base.outcome import Outcome, Status
 from oneleader.modelcheck.base.run import STOP_ERRORS
+from oneleader.modelcheck.evidence.outcome import Outcome, Status
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.answers import decide_exploration, report_unstarted
 from oneleader.modelcheck.search.combine import build_verdict, ends_check
 from oneleader.modelcheck.search.models import describe_sizes
@@ -25,7 +26,7 @@ from oneleader.modelcheck.search.safety.exploration import (
     search_with_engine,
 )
 from oneleader.modelcheck.search.safety.sampling import Walker, prepare_walker
-from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
+from oneleader.modelcheck.search.verdict import Exploration, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import Check, Protocol
 

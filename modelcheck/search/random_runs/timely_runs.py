@@ -11,8 +11,9 @@ from dataclasses import replace
 from functools import partial
 from itertools import islice
 
-from oneleader.modelcheck.base.outcome import Outcome, SamplingInfo, Status
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.outcome import Outcome, SamplingInfo, Status
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.check import (
     has_deadline,
     is_timely_property,
@@ -33,7 +34,7 @@ from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope, WalkTar
 from oneleader.modelcheck.search.random_runs.walks import WalkViolation, fit_violation
 from oneleader.modelcheck.search.reuse import recall, remember
 from oneleader.modelcheck.search.safety.exploration import report_bad_initial_state
-from oneleader.modelcheck.search.verdict import Answer, Exploration
+from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.spec.builtin import is_correct_built_in

@@ -15,8 +15,9 @@ from itertools import groupby, islice
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Limits, Outcome, Status, raise_if_stopped
 from oneleader.modelcheck.base.run import STOP_ERRORS, RunContext
+from oneleader.modelcheck.evidence.outcome import Limits, Outcome, Status, raise_if_stopped
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.survivors import count_max_down
 from oneleader.modelcheck.liveness.results import Reason, RecoversResult
 from oneleader.modelcheck.native.bindings.random_walk import MEMORY_BYTES, SEED, compile_walker, precompile_walker, walk
@@ -31,7 +32,7 @@ from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope, WalkTar
 from oneleader.modelcheck.search.reuse import recall, remember
 from oneleader.modelcheck.search.safety.exploration import report_bad_initial_state
 from oneleader.modelcheck.search.safety.shortening import recover_trace
-from oneleader.modelcheck.search.verdict import Answer, Exploration, Result
+from oneleader.modelcheck.search.verdict import Exploration, Result
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.modelcheck.semantics.model import Model, Step
 from oneleader.modelcheck.semantics.properties import CheckedProperty, list_checked_properties

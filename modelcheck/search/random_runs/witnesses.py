@@ -13,8 +13,9 @@ from functools import partial
 
 from oneleader.modelcheck.analysis.flooding import keep_only_safety
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Outcome, Status, raise_if_interrupted
 from oneleader.modelcheck.base.run import STOP_ERRORS
+from oneleader.modelcheck.evidence.outcome import Outcome, Status, raise_if_interrupted
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.native.errors import NATIVE_ERRORS
 from oneleader.modelcheck.search.answers import add_liveness_answers, iter_property_results
 from oneleader.modelcheck.search.combine import build_verdict, ends_check
@@ -24,7 +25,7 @@ from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope, WalkTar
 from oneleader.modelcheck.search.random_runs.walks import recall_or_walk
 from oneleader.modelcheck.search.reuse import recall, remember
 from oneleader.modelcheck.search.safety.exploration import search_safety, search_witnesses
-from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
+from oneleader.modelcheck.search.verdict import Exploration, Verdict
 from oneleader.modelcheck.source_check.pending import call_after_checks
 from oneleader.spec.protocol import Check
 

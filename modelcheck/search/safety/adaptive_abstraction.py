@@ -12,7 +12,7 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.abstraction import SLICED, UNTIMED, Abstraction
-from oneleader.modelcheck.base.outcome import Outcome, Status
+from oneleader.modelcheck.evidence.outcome import Outcome, Status
 from oneleader.modelcheck.search.safety.searcher import SearchResult
 
 GROWTH = 4

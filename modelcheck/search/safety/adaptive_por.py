@@ -6,8 +6,8 @@ import math
 from dataclasses import replace
 
 from oneleader.modelcheck.base.budgets import BRIEF_SHRINKING_STEPS
-from oneleader.modelcheck.base.outcome import Hit, Status
 from oneleader.modelcheck.base.run import STOP_ERRORS
+from oneleader.modelcheck.evidence.outcome import Hit, Status
 from oneleader.modelcheck.native.errors import BuildError
 from oneleader.modelcheck.native.generation.partial_order import TOO_MUCH
 from oneleader.modelcheck.native.states.state_layout import Layout

@@ -13,12 +13,12 @@ from dataclasses import field, replace
 from typing import TYPE_CHECKING, Literal
 
 from oneleader.modelcheck.analysis.reductions import SYMMETRY, Reductions
-from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearch, Watch
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.compilation_check.requests import (
     request_safety_check,
     request_search_check,
 )
+from oneleader.modelcheck.evidence.outcome import Hit, Limits, Outcome, RunningSearch, Watch
 from oneleader.modelcheck.native.bindings.checkpoint import (
     RESTARTED_REMARK,
     CheckpointedSearch,

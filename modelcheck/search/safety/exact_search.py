@@ -11,9 +11,9 @@ from functools import partial
 
 from oneleader.modelcheck.analysis.abstraction import Abstraction, find_abstraction
 from oneleader.modelcheck.analysis.reductions import ALL, steps_commute
-from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import STOP_ERRORS
 from oneleader.modelcheck.compilation_check.requests import request_abstraction_check
+from oneleader.modelcheck.evidence.outcome import Status
 from oneleader.modelcheck.native.bindings.engine import SHORT_SEARCH_STATES
 from oneleader.modelcheck.native.errors import BuildError
 from oneleader.modelcheck.search.options import Options

@@ -11,7 +11,8 @@ from dataclasses import replace
 from oneleader.modelcheck.analysis.flooding import FLOODING
 from oneleader.modelcheck.analysis.reductions import PARTIAL_ORDER
 from oneleader.modelcheck.base.budgets import WITNESS_SEARCH_STATES
-from oneleader.modelcheck.base.outcome import Hit, Outcome, Status
+from oneleader.modelcheck.evidence.outcome import Hit, Outcome, Status
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search import no_compiler
 from oneleader.modelcheck.search.answers import (
     PROVED_REASON,
@@ -24,7 +25,7 @@ from oneleader.modelcheck.search.safety.engines import Engine, prepare_engine
 from oneleader.modelcheck.search.safety.exact_search import search_exactly
 from oneleader.modelcheck.search.safety.sampling import prepare_walker
 from oneleader.modelcheck.search.safety.searcher import Searcher, SearchResult
-from oneleader.modelcheck.search.verdict import Answer, Exploration
+from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.modelcheck.semantics.initial_states import bounds_of_given
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, find_disjoint_quorums

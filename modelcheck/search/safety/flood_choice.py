@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Outcome, Status
+from oneleader.modelcheck.evidence.outcome import Outcome, Status
 
 Trial = Callable[[frozenset[str], int], Outcome]
 """Searches one model with some types flooded, up to about a number of states."""

@@ -16,10 +16,10 @@ from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.budgets import SMALL_SIZE
-from oneleader.modelcheck.base.earlier_runs import RESULTS, may_reuse
-from oneleader.modelcheck.base.outcome import Limits, Outcome, Status, Watch, raise_if_stopped
-from oneleader.modelcheck.checkpoint.serialization import digest
+from oneleader.modelcheck.base.store.earlier_runs import RESULTS, may_reuse
+from oneleader.modelcheck.base.store.serialization import digest
 from oneleader.modelcheck.compilation_check.requests import request_flooding_check
+from oneleader.modelcheck.evidence.outcome import Limits, Outcome, Status, Watch, raise_if_stopped
 from oneleader.modelcheck.native.bindings.engine import NativeSearch, compile_tiered
 from oneleader.modelcheck.native.bindings.random_walk import MEMORY_BYTES, SEED, emit_walker, load_walker, walk
 from oneleader.modelcheck.native.errors import NATIVE_ERRORS

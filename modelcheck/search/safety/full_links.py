@@ -14,8 +14,9 @@ from contextlib import suppress
 from dataclasses import replace
 
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import STOP_ERRORS
+from oneleader.modelcheck.evidence.outcome import Status
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bound
 from oneleader.modelcheck.search.answers import describe_stop
 from oneleader.modelcheck.search.combine import build_verdict
@@ -23,7 +24,7 @@ from oneleader.modelcheck.search.models import DEFAULT_CHANNEL, describe_sizes
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.safety.engines import EngineUnavailableError
 from oneleader.modelcheck.search.safety.exploration import search_safety
-from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict
+from oneleader.modelcheck.search.verdict import Exploration, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import list_checked_properties
 from oneleader.spec.protocol import Broadcast, Check, FaultKind, OnMessage, OnTimeout, Send

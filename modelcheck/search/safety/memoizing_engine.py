@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import cache
 
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.search.safety.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.model import Model, Packet, State, StepKind, Successor, packet_order
 from oneleader.modelcheck.semantics.reference import attempt_all_steps, iter_deliveries

@@ -10,8 +10,8 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 
-from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, Progress, Status
 from oneleader.modelcheck.base.run import STOP_ERRORS
+from oneleader.modelcheck.evidence.outcome import Hit, Limits, Outcome, Progress, Status
 from oneleader.modelcheck.semantics.explore import pause_garbage_collector
 from oneleader.modelcheck.semantics.model import Model, State, Successor
 from oneleader.modelcheck.semantics.properties import FAILURE, is_hit_in_state, is_hit_in_step, list_checked_properties

@@ -12,8 +12,8 @@ from functools import partial
 
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.budgets import WALK_SHORTENING_WORDS
-from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearch, Status, Watch
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.outcome import Hit, Limits, Outcome, RunningSearch, Status, Watch
 from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch, NumberOverflowError, compile_tiered
 from oneleader.modelcheck.native.bindings.random_walk import compile_walker, walk
 from oneleader.modelcheck.native.bindings.trace_reconstruction import reconstruct_trace

@@ -8,8 +8,8 @@ from typing import NamedTuple
 
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.memory import get_default_memory_limit
-from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, Progress, Status, Watch
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.outcome import Hit, Limits, Outcome, Progress, Status, Watch
 from oneleader.modelcheck.native.generation.partial_order import TOO_MUCH
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.safety.engines import Engine, SearchFactory, compile_search

@@ -9,8 +9,8 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import NamedTuple
 
-from oneleader.modelcheck.base.outcome import Hit, Outcome, Status, Watch
 from oneleader.modelcheck.base.run import STOP_ERRORS, RunContext
+from oneleader.modelcheck.evidence.outcome import Hit, Outcome, Status, Watch
 from oneleader.modelcheck.traces.shrink import Shrinker
 from oneleader.modelcheck.traces.trace import Trace
 

@@ -10,9 +10,10 @@ from functools import partial
 from typing import assert_never
 
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.base.scheduler import time_stage
+from oneleader.modelcheck.evidence.outcome import Status
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.no_compiler import count_python_states
 from oneleader.modelcheck.search.options import Options
@@ -32,7 +33,7 @@ from oneleader.modelcheck.search.schedule.tasks import (
     Stage,
     Task,
 )
-from oneleader.modelcheck.search.verdict import Answer, Result
+from oneleader.modelcheck.search.verdict import Result
 
 
 def try_spec_stage(stage: SpecStage, agenda: Agenda, options: Options) -> tuple[Evidence, ...]:

@@ -16,14 +16,15 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Self
 
 from oneleader.modelcheck.base.memory import get_default_memory_limit
-from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import Lookahead, RunContext, StageRun, wait_briefly
-from oneleader.modelcheck.checkpoint.serialization import read, serialize
+from oneleader.modelcheck.base.store.serialization import read, serialize
+from oneleader.modelcheck.evidence.outcome import Status
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.check import can_use_second_process
 from oneleader.modelcheck.liveness.results import RecoversResult
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.options import Options
-from oneleader.modelcheck.search.verdict import Answer, Exploration
+from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.modelcheck.semantics.model import Model
 
 if TYPE_CHECKING:

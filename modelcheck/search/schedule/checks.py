@@ -6,9 +6,10 @@ import math
 from collections.abc import Sequence
 from contextlib import suppress
 
-from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
-from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.base.store.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
+from oneleader.modelcheck.evidence.outcome import Status
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.answers import report_unstarted
 from oneleader.modelcheck.search.options import Options as Options
 from oneleader.modelcheck.search.questions import plan_models as plan_models
@@ -19,7 +20,7 @@ from oneleader.modelcheck.search.schedule.evidence import Evidence
 from oneleader.modelcheck.search.schedule.fixed_plans import MODEL_BY_MODEL
 from oneleader.modelcheck.search.schedule.runner import Runner
 from oneleader.modelcheck.search.schedule.tasks import Plan, Request, ignore
-from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
+from oneleader.modelcheck.search.verdict import Exploration, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.source_check.pending import defer_checks, is_deferring, wait_for_checks
 from oneleader.spec.protocol import Check, Protocol

@@ -5,9 +5,10 @@ from __future__ import annotations
 import math
 from dataclasses import replace
 
-from oneleader.modelcheck.base.outcome import Status, raise_if_interrupted
 from oneleader.modelcheck.base.scheduler import time_stage
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
+from oneleader.modelcheck.evidence.outcome import Status, raise_if_interrupted
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.check import list_timely_properties
 from oneleader.modelcheck.search.combine import build_verdict
 from oneleader.modelcheck.search.options import Options
@@ -16,7 +17,7 @@ from oneleader.modelcheck.search.safety.full_links import account_for_full_links
 from oneleader.modelcheck.search.schedule.evidence import FinishedSearch
 from oneleader.modelcheck.search.schedule.record import Entry
 from oneleader.modelcheck.search.schedule.tasks import Agenda
-from oneleader.modelcheck.search.verdict import Answer, PythonLimit, Verdict, attach_timely_results
+from oneleader.modelcheck.search.verdict import PythonLimit, Verdict, attach_timely_results
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.source_check.pending import is_deferring, wait_for_checks
 

@@ -6,8 +6,9 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from typing import assert_never
 
-from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.outcome import Status
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.check import liveness_properties, make_stopped_result
 from oneleader.modelcheck.liveness.results import LivenessResult
 from oneleader.modelcheck.search.answers import (
@@ -29,7 +30,7 @@ from oneleader.modelcheck.search.schedule.evidence import (
     answers,
     is_same_model,
 )
-from oneleader.modelcheck.search.verdict import Answer, Exploration, Result
+from oneleader.modelcheck.search.verdict import Exploration, Result
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
 from oneleader.spec.protocol import Property

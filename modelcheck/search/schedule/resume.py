@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE, CacheEntry
+from oneleader.modelcheck.base.store.result_cache import NO_CACHE, CacheEntry
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.options import Options
-from oneleader.modelcheck.search.verdict import Answer, Exploration
+from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.modelcheck.semantics.model import Model
 
 

@@ -8,8 +8,8 @@ from dataclasses import replace
 from itertools import chain, takewhile
 
 from oneleader.modelcheck.base.jobs import Job
-from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import OutOfTimeError
+from oneleader.modelcheck.evidence.outcome import Status
 from oneleader.modelcheck.native.compilation.precompile import allow_precompilation
 from oneleader.modelcheck.search.answers import report_unstarted
 from oneleader.modelcheck.search.models import describe_sizes

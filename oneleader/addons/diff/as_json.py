@@ -8,7 +8,7 @@ from typing import Annotated, Any, Literal
 from oneleader.addons.diff.as_text import SizeComparison
 from oneleader.addons.diff.describe import explain_divergence
 from oneleader.addons.diff.result import DivergentRun, SearchResult
-from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.evidence.outcome import Status
 from oneleader.modelcheck.render.json_parts import (
     Count,
     FaultPart,

@@ -7,8 +7,9 @@ from collections.abc import Iterator, Sequence
 from oneleader.addons.diff.describe import explain_divergence
 from oneleader.addons.diff.result import SearchResult
 from oneleader.addons.diff.trace_inclusion import InclusionProblem
-from oneleader.modelcheck.render.report import describe_bounds, describe_model_faults, describe_network
-from oneleader.modelcheck.search.models import describe_sizes
+from oneleader.modelcheck.proof.trusted.certificate.phrases import describe_network
+from oneleader.modelcheck.render.report import describe_model_faults
+from oneleader.modelcheck.search.models import describe_bounds, describe_sizes
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.immutable import immutable

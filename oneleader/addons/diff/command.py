@@ -19,13 +19,13 @@ from oneleader.cli.output.console import exit_on_error, fail, handle_output_erro
 from oneleader.cli.shared.nodes_option import resolve_rows
 from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.memory import get_default_memory_limit
-from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.outcome import Limits, Status
+from oneleader.modelcheck.evidence.table import EXIT_STATUS, Answer
 from oneleader.modelcheck.native.bindings.checkpoint import CheckpointError
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.safety.searcher import watch_search
 from oneleader.modelcheck.search.schedule.checks import Options
-from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.spec.analysis.input_flow import find_nat_parameters
 from oneleader.spec.builtin import choose_display_names
 from oneleader.spec.diagnostics import suggest_name

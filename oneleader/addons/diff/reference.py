@@ -17,7 +17,7 @@ from oneleader.addons.diff.trace_inclusion import (
     build_initial_event,
     iter_events,
 )
-from oneleader.modelcheck.base.outcome import Limits, Progress, Status
+from oneleader.modelcheck.evidence.outcome import Limits, Progress, Status
 from oneleader.modelcheck.semantics.explore import pause_garbage_collector
 
 PROGRESS_SECONDS = 0.2

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Literal
 
 from oneleader.addons.diff.trace_inclusion import Event, InclusionProblem
-from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.evidence.outcome import Status
 from oneleader.modelcheck.semantics.model import Model, State, Successor
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
 from oneleader.modelcheck.traces.trace import Trace

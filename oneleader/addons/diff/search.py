@@ -19,7 +19,7 @@ from oneleader.addons.diff.trace_inclusion import (
     build_initial_event,
     iter_events,
 )
-from oneleader.modelcheck.base.outcome import Limits, Progress, Status
+from oneleader.modelcheck.evidence.outcome import Limits, Progress, Status
 from oneleader.modelcheck.native.bindings.checkpoint import CheckpointedSearch, compile_with_checkpoints
 from oneleader.modelcheck.native.bindings.engine import (
     Explorer,

@@ -6,9 +6,9 @@ from collections.abc import Sequence
 
 from oneleader.addons.fault_injection.activity import Judgement
 from oneleader.addons.fault_injection.write_order import Turn
-from oneleader.modelcheck.base.outcome import Limits, raise_if_interrupted
+from oneleader.modelcheck.evidence.outcome import Limits, raise_if_interrupted
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.builtin import list_builtin_specs

@@ -9,7 +9,7 @@ from oneleader.addons.lease.config.programs import UnreadSource
 from oneleader.addons.lease.electors import Elector, TtlElector
 from oneleader.addons.lease.report import EXIT_UNDECIDED, ProgramReport
 from oneleader.addons.lease.settings import Settings, format_argument, format_duration
-from oneleader.modelcheck.render.layout import COLUMNS, format_section
+from oneleader.modelcheck.base.words import COLUMNS, format_section
 
 _SETTING_LABELS = {"duration": "lease", "renew": "renew deadline", "retry": "retry period"}
 

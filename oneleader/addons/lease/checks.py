@@ -7,12 +7,12 @@ from dataclasses import replace
 from pathlib import Path
 
 from oneleader.addons.lease.settings import Settings, SettingsError
-from oneleader.modelcheck.base.outcome import raise_if_interrupted
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.evidence.outcome import raise_if_interrupted
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.results import BoundedResponseResult
 from oneleader.modelcheck.search.safety.exploration import RemarkCallback
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable

@@ -42,7 +42,7 @@ from oneleader.cli.output.console import (
 from oneleader.cli.output.formats import CHART
 from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.search.verdict import BAD_INPUT
+from oneleader.modelcheck.evidence.table import BAD_INPUT
 from oneleader.spec.source import MAX_FILE_BYTES, TextDecodeError, decode_text, read_text
 
 STANDARD_INPUT = Path("-")

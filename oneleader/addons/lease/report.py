@@ -10,7 +10,7 @@ from oneleader.addons.lease.analysis import Analysis
 from oneleader.addons.lease.config.mentions import Mention
 from oneleader.addons.lease.config.programs import Program, UnreadSource
 from oneleader.addons.lease.settings import Settings, SettingsError
-from oneleader.modelcheck.search.verdict import BAD_INPUT
+from oneleader.modelcheck.evidence.table import BAD_INPUT
 from oneleader.spec.immutable import immutable
 
 EXIT_UNDECIDED = 3

@@ -16,14 +16,15 @@ from oneleader.addons.diff.search import search
 from oneleader.addons.diff.trace_inclusion import InclusionProblem
 from oneleader.addons.mutate.mutants import Mutation
 from oneleader.addons.mutate.refinement import REFINES, Core
-from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import OutOfTimeError
+from oneleader.modelcheck.evidence.outcome import Status
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.native.compilation.build import QUICKLY_COMPILED, UNOPTIMISED
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.safety.engines import EngineUnavailableError
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
 from oneleader.modelcheck.search.schedule.evidence import FinishedSearch
-from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict
+from oneleader.modelcheck.search.verdict import Exploration, Result, Verdict
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable

@@ -26,12 +26,12 @@ from oneleader.cli.shared.distribution import count_cluster_cores
 from oneleader.cli.shared.nodes_option import resolve_rows
 from oneleader.cli.shared.resume import UnfinishedExit, open_run
 from oneleader.modelcheck.base.memory import get_default_memory_limit
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
+from oneleader.modelcheck.evidence.table import EXIT_STATUS, Answer
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.search.safety.engines import EngineUnavailableError
 from oneleader.modelcheck.search.schedule.checks import Options
-from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.spec.protocol import Check, Protocol
 from oneleader.spec.shell import quote_path
 

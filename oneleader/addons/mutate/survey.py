@@ -26,13 +26,14 @@ from oneleader.addons.mutate.mutants import Mutation, generate_mutants
 from oneleader.addons.mutate.refinement import REFINES, Core
 from oneleader.modelcheck.analysis.reductions import DEAD_MESSAGES
 from oneleader.modelcheck.base.executor import call_worker, process_pool
-from oneleader.modelcheck.base.outcome import Status, raise_if_interrupted
 from oneleader.modelcheck.base.ray_executor import submit_to_cluster
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext, wait_briefly
-from oneleader.modelcheck.checkpoint.result_cache import CacheEntry, ResultCache
+from oneleader.modelcheck.base.store.result_cache import CacheEntry, ResultCache
+from oneleader.modelcheck.evidence.outcome import Status, raise_if_interrupted
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.answers import STOPPED
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
+from oneleader.modelcheck.search.verdict import Result, Verdict
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Check, Protocol

@@ -7,6 +7,7 @@ from typing import Annotated, Any
 from oneleader.addons.refines.as_text import describe_unmatched_step
 from oneleader.addons.refines.inheritance import find_inherited_properties
 from oneleader.addons.refines.verdict import Refinement
+from oneleader.modelcheck.evidence.table import EXIT_STATUS, Answer
 from oneleader.modelcheck.render.json_parts import (
     NotDecided,
     Part,
@@ -17,7 +18,6 @@ from oneleader.modelcheck.render.json_parts import (
     to_builtins,
     with_description,
 )
-from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 
 ANSWERS = {Answer.HOLDS: "proved", Answer.VIOLATED: "violated", Answer.UNKNOWN: "unknown"}
 

@@ -10,9 +10,9 @@ from oneleader.addons.refines.inheritance import find_inherited_properties
 from oneleader.addons.refines.pair import Pair
 from oneleader.addons.refines.reference import UnmatchedStep, embed_process
 from oneleader.addons.refines.verdict import MAX_SEARCH_STATES, Refinement
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.trusted.recovery.claims import DISCLAIMER
 from oneleader.modelcheck.render.labels import DISPUTED_QUORUMS, describe_property, list_property_names
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.handlers import EventEffect
 from oneleader.modelcheck.semantics.model import Model, Name, ProcessState
 from oneleader.modelcheck.semantics.reference import crash_process

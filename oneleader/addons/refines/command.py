@@ -25,9 +25,9 @@ from oneleader.cli.output.console import (
 )
 from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.table import EXIT_STATUS, Answer
 from oneleader.modelcheck.proof.search.default_sizes import choose_sizes
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
-from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.semantics.initial_states import require_allowed_size
 from oneleader.spec.protocol import Protocol
 

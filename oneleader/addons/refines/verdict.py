@@ -10,7 +10,7 @@ from oneleader.addons.refines.pair import Pair
 from oneleader.addons.refines.reference import build_model_pair, find_unmatched_step
 from oneleader.addons.refines.smt_check import SizeResult, check_refinement_at_size
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.search.verdict import Answer
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.spec.immutable import immutable
 

@@ -24,16 +24,16 @@ from oneleader.cli.output.saved_runs import save_run
 from oneleader.cli.shared.nodes_option import resolve_rows
 from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.bmc.report import Instance, format_bmc_report, list_undecided, to_json
+from oneleader.modelcheck.evidence.table import EXIT_STATUS, Answer
 from oneleader.modelcheck.proof.bmc.search import BmcStatus, Limits, ReplayMismatchError, search
 from oneleader.modelcheck.proof.bmc.settings import iter_settings
 from oneleader.modelcheck.proof.explain.saved_violations import save_violation
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError, z3_version
+from oneleader.modelcheck.render.proof.bmc import Instance, format_bmc_report, list_undecided, to_json
 from oneleader.modelcheck.search.models import describe_sizes, list_configurations
 from oneleader.modelcheck.search.options import Options
-from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.semantics.initial_states import require_satisfiable
 from oneleader.modelcheck.semantics.properties import FAILURE, QUORUMS_INTERSECT, find_disjoint_quorums
 from oneleader.modelcheck.traces.trace import Trace

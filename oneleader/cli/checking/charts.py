@@ -13,9 +13,9 @@ from oneleader.cli.output.console import (
     show_trace,
 )
 from oneleader.cli.output.formats import CHART
+from oneleader.modelcheck.base.words import format_section
 from oneleader.modelcheck.render.durations import warn_of_durations
 from oneleader.modelcheck.render.labels import name_property
-from oneleader.modelcheck.render.layout import format_section
 from oneleader.modelcheck.render.simplest_run import format_faults
 from oneleader.modelcheck.render.stale_messages import warn_of_stale_message
 from oneleader.modelcheck.search.advice.simplest_run import SimplestRun, find_simplest_run

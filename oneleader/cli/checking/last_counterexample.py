@@ -15,13 +15,12 @@ from pathlib import Path
 
 from oneleader.api.checking import CheckResult
 from oneleader.cli.output.console import print_note
-from oneleader.modelcheck.base.earlier_runs import Store, is_reuse_enabled
 from oneleader.modelcheck.base.jobs import start_job
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
-from oneleader.modelcheck.render.layout import join_words
-from oneleader.modelcheck.render.report import describe_bounds
-from oneleader.modelcheck.search.models import describe_sizes
-from oneleader.modelcheck.search.verdict import Answer
+from oneleader.modelcheck.base.store.earlier_runs import Store, is_reuse_enabled
+from oneleader.modelcheck.base.words import join_words
+from oneleader.modelcheck.evidence.table import Answer
+from oneleader.modelcheck.search.models import describe_bounds, describe_sizes
 from oneleader.spec.protocol import Protocol
 
 COUNTEREXAMPLES = Store("counterexamples", max_entries=100)

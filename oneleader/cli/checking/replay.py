@@ -25,7 +25,8 @@ from oneleader.cli.output.console import (
     show_trace,
 )
 from oneleader.cli.output.formats import CHART
-from oneleader.modelcheck.render.report import describe_bounds, describe_model_faults, describe_network
+from oneleader.modelcheck.proof.trusted.certificate.phrases import describe_network
+from oneleader.modelcheck.render.report import describe_model_faults
 from oneleader.modelcheck.replay.run import (
     ReplayError,
     find_differing_assumptions,
@@ -36,6 +37,7 @@ from oneleader.modelcheck.replay.run import (
 from oneleader.modelcheck.replay.trace_file import EVENTS_HINT, SavedTrace, read_trace
 from oneleader.modelcheck.replay.trace_writer import TraceError
 from oneleader.modelcheck.scenario.parsing import is_scenario
+from oneleader.modelcheck.search.models import describe_bounds
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.describe import describe_trace
 from oneleader.modelcheck.traces.trace import Trace

@@ -19,7 +19,7 @@ from oneleader.cli.output.console import (
     resolve_spec,
     write,
 )
-from oneleader.modelcheck.render.layout import fit_line
+from oneleader.modelcheck.base.words import fit_line
 from oneleader.outputs import kinds
 from oneleader.spec.builtin import BROKEN, PROTOCOLS, list_builtin_specs, read_description
 from oneleader.spec.formatting.highlight import highlight

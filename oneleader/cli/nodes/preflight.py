@@ -14,8 +14,7 @@ from oneleader.api.scoping import Candidates, establish_scope
 from oneleader.api.vetting import Vetting, vet
 from oneleader.cli.output.console import exit_on_error, print_prose
 from oneleader.modelcheck.base.run import RunContext, make_plain_run
-from oneleader.modelcheck.search.table import Table
-from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
+from oneleader.modelcheck.evidence.table import EXIT_STATUS, Answer, Table
 from oneleader.runtime.protocol.scope import PackageScope
 from oneleader.spec.protocol import Check, Protocol
 

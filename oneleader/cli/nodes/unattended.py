@@ -12,16 +12,17 @@ from pathlib import Path
 
 from oneleader.api.checking import recall_explorations
 from oneleader.modelcheck.base.budgets import CHECK_THRESHOLD_STATES, NEEDS_PROOF_SECONDS, NEEDS_SEARCH_SECONDS
-from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
-from oneleader.modelcheck.base.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.base.run import OutOfTimeError, make_plain_run
+from oneleader.modelcheck.base.store.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.evidence.outcome import Limits, raise_if_interrupted
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.needs import Need, merge_needs
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.search.safety.engines import EngineUnavailableError
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer, Exploration, collect_needs
+from oneleader.modelcheck.search.verdict import Exploration, collect_needs
 from oneleader.runtime.cluster.membership import ADD, REMOVE
 from oneleader.runtime.protocol.register.layout import BUILT_IN_IDENTITY
 from oneleader.runtime.replica.actions import advise_on_actions, describe_requests

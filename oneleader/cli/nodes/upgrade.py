@@ -38,17 +38,18 @@ from oneleader.cli.shared.nodes_option import resolve_deployed_sizes, resolve_ro
 from oneleader.cli.shared.resume import open_run
 from oneleader.cli.shared.time_limit import format_continuation, get_default_seconds, is_plain
 from oneleader.modelcheck.base.budgets import CHECK_THRESHOLD_STATES
-from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.outcome import Limits
+from oneleader.modelcheck.evidence.table import EXIT_STATUS, Answer
 from oneleader.modelcheck.native.compilation.build import OPTIMISED, QUICKLY_COMPILED
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
+from oneleader.modelcheck.render.upgrade.as_json import upgrade_to_json
+from oneleader.modelcheck.render.upgrade.as_text import report
+from oneleader.modelcheck.render.upgrade.summary import summarize_upgrade
 from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.search.safety.engines import EngineUnavailableError
 from oneleader.modelcheck.search.schedule.checks import Options
-from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
-from oneleader.modelcheck.upgrades.as_json import upgrade_to_json
-from oneleader.modelcheck.upgrades.as_text import report
 from oneleader.modelcheck.upgrades.check import Upgrade, check_smallest_first, check_upgrade
 from oneleader.modelcheck.upgrades.mixed_cluster import (
     MixedCluster,
@@ -57,7 +58,6 @@ from oneleader.modelcheck.upgrades.mixed_cluster import (
     build_unchecked_cluster,
 )
 from oneleader.modelcheck.upgrades.proof import ProofAttempt, prove_upgrade
-from oneleader.modelcheck.upgrades.summary import summarize_upgrade
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
 from oneleader.outputs import kinds
 from oneleader.spec.analysis.constants import find_constant_quorum

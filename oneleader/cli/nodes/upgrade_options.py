@@ -18,18 +18,18 @@ from oneleader.cli.shared.nodes_option import resolve_rows_for_both
 from oneleader.cli.shared.resume import open_run
 from oneleader.codegen.python.package import Follows
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.words import join_words
+from oneleader.modelcheck.evidence.table import EXIT_STATUS, Answer
 from oneleader.modelcheck.liveness.models.needs import describe_needs
 from oneleader.modelcheck.render.labels import label_property
-from oneleader.modelcheck.render.layout import join_words
-from oneleader.modelcheck.search.schedule.checks import Options
-from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
-from oneleader.modelcheck.upgrades.as_text import (
+from oneleader.modelcheck.render.upgrade.as_text import (
     describe_constants,
     describe_discarded,
     describe_evidence,
     describe_unaccepted,
     warn_about_left_out,
 )
+from oneleader.modelcheck.search.schedule.checks import Options
 from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, check_upgrade, get_violated_property
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD, Sizes, World, build_unchecked_cluster
 from oneleader.modelcheck.upgrades.timing import describe_timing

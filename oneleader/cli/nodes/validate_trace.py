@@ -20,7 +20,7 @@ from oneleader.cli.output.console import (
     show_trace,
 )
 from oneleader.cli.output.formats import CHART
-from oneleader.modelcheck.trace_validation.as_json import validation_to_json
+from oneleader.modelcheck.render.validation_json import validation_to_json
 from oneleader.modelcheck.trace_validation.mismatch import Refusal
 from oneleader.modelcheck.trace_validation.mixed_versions import merge_versions
 from oneleader.modelcheck.trace_validation.spool import Storage, StorageError

@@ -10,7 +10,8 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
+from oneleader.modelcheck.evidence.table import Answer
+from oneleader.modelcheck.search.verdict import Result, Verdict
 from oneleader.spec.diagnostics import Diagnostic
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE, Source, Span

@@ -23,8 +23,8 @@ from oneleader.cli.output.atomic_write import write_whole
 from oneleader.cli.output.formats import CHART, MAX_CHART_COLUMNS, TRACES, supports_box_drawing
 from oneleader.cli.output.receipts import choose_copy_path, may_lose_edit, record_output
 from oneleader.cli.output.terminal import unwrap_stream
-from oneleader.modelcheck.render.layout import fit_line
-from oneleader.modelcheck.search.verdict import BAD_INPUT, EXIT_STATUS, Answer
+from oneleader.modelcheck.base.words import fit_line
+from oneleader.modelcheck.evidence.table import BAD_INPUT, EXIT_STATUS, Answer
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.outputs.guard import ForeignFileError, mark_as_own, require_replaceable

@@ -7,7 +7,7 @@ import sys
 from oneleader.api.proving import ProofResult
 from oneleader.cli.output.console import measure_terminal, print_note
 from oneleader.cli.output.formats import MAX_CHART_COLUMNS
-from oneleader.modelcheck.proof.explain.as_text import describe_interim
+from oneleader.modelcheck.render.proof.as_text import describe_interim
 
 
 def measure_interim_width() -> int:

@@ -101,7 +101,7 @@ class StatusLine(_Announcements):
             return count
 
     def _fit(self, line: str) -> str:
-        from oneleader.modelcheck.render.layout import fit_line  # Not every command needs its slow imports.
+        from oneleader.modelcheck.base.words import fit_line  # Not every command needs its slow imports.
 
         return "\n".join(fit_line(line, self._count_columns()))
 

@@ -12,8 +12,8 @@ from oneleader.api.proving import ProofPlan, ProofResult
 from oneleader.cli.options.proving import ProveOptions
 from oneleader.cli.output.atomic_write import write_whole
 from oneleader.cli.output.console import overwrite, print_prose, write
+from oneleader.modelcheck.base.words import count
 from oneleader.modelcheck.proof.trusted.clauses import USER_CLAUSES_HEADING, format_clause_prefix
-from oneleader.modelcheck.render.layout import count
 from oneleader.outputs import kinds
 from oneleader.outputs.guard import is_replaceable, mark_as_own
 from oneleader.outputs.seal import is_intact, remove_seal

@@ -41,11 +41,11 @@ from oneleader.cli.shared.batch import Emit, run_for_each_spec
 from oneleader.cli.shared.distribution import count_cluster_cores
 from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.explain.as_text import describe_announcement, summarize_proof
 from oneleader.modelcheck.proof.explain.clause_check import ClauseResult
 from oneleader.modelcheck.proof.explain.findings import Announcement
 from oneleader.modelcheck.proof.trusted.answers import UNKNOWN, VIOLATED
 from oneleader.modelcheck.render.facts import Summary
+from oneleader.modelcheck.render.proof.as_text import describe_announcement, summarize_proof
 from oneleader.spec.shell import quote_path
 
 

@@ -32,7 +32,6 @@ from oneleader.cli.reporting.inputs import read_author_inputs, read_without_dire
 from oneleader.cli.shared.resume import open_run
 from oneleader.cli.shared.time_limit import get_default_seconds
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.explain.as_text import describe_announcement
 from oneleader.modelcheck.proof.explain.saved_violations import inherit_violations
 from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.search.default_sizes import choose_proof_sizes
@@ -40,6 +39,7 @@ from oneleader.modelcheck.proof.trusted.answers import UNKNOWN
 from oneleader.modelcheck.proof.trusted.encode.satisfiable import require_satisfiable_sizes
 from oneleader.modelcheck.proof.trusted.scope import expand_size
 from oneleader.modelcheck.render.labels import name_property
+from oneleader.modelcheck.render.proof.as_text import describe_announcement
 from oneleader.outputs import kinds
 from oneleader.report.build import COMPARISON, FIRST_CHECK, REFUTATIONS
 from oneleader.report.certificates import DEFAULT_OPTIONS, FalseClauseError, start_certificate

@@ -25,8 +25,8 @@ from oneleader.cli.output.console import (
 from oneleader.cli.reporting.build import BuiltReport, build_report
 from oneleader.cli.reporting.inputs import list_environment_flags
 from oneleader.cli.shared.resume import open_run
-from oneleader.modelcheck.base.earlier_runs import disable_reuse
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.store.earlier_runs import disable_reuse
 from oneleader.modelcheck.proof.explain.saved_violations import InvalidViolationError
 from oneleader.modelcheck.proof.trusted.certificate.consistency import is_about
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import TITLES

@@ -15,9 +15,9 @@ from oneleader import __version__
 from oneleader.cli.output.console import fail, print_note
 from oneleader.cli.output.progress import progress_line
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE, CacheInUseError, ResultCache, open_result_cache
-from oneleader.modelcheck.checkpoint.serialization import digest
-from oneleader.modelcheck.search.verdict import BAD_INPUT, EXIT_STATUS, Answer
+from oneleader.modelcheck.base.store.result_cache import NO_CACHE, CacheInUseError, ResultCache, open_result_cache
+from oneleader.modelcheck.base.store.serialization import digest
+from oneleader.modelcheck.evidence.table import BAD_INPUT, EXIT_STATUS, Answer
 from oneleader.spec.cache import cache_directory
 
 RESULTS_FILE = "pieces"

@@ -33,7 +33,7 @@ from oneleader.cli.shared.resume import open_run
 from oneleader.cli.shared.simulation_options import parse_cluster_sizes, parse_given_values
 from oneleader.given_values import convert_for_nodes
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.render.layout import format_heading, format_section
+from oneleader.modelcheck.base.words import format_heading, format_section
 from oneleader.outputs import kinds
 from oneleader.runtime.simulation.cluster import ImpossibleStepError, TwoLeadersError
 from oneleader.sizing.trials.distributions import DistributionError, parse_distribution

@@ -13,8 +13,8 @@ from functools import partial
 from msgspec.structs import replace
 
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.search.advice.premises import find_unmet_premises
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.verdict import Result

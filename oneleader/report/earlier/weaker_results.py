@@ -12,9 +12,10 @@ from itertools import pairwise
 import msgspec
 
 from oneleader.build_id import is_this_build
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.bounded_response_model import EXTRA_LINK_CAPACITY
 from oneleader.modelcheck.liveness.results import LivenessResult
-from oneleader.modelcheck.search.verdict import Answer, Exploration, PropertyResult, Result, Verdict
+from oneleader.modelcheck.search.verdict import Exploration, PropertyResult, Result, Verdict
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
 from oneleader.report.earlier.formats import FIRST_FORMAT_WITH_TABLE
 from oneleader.report.earlier.lost_messages import remove_conditions

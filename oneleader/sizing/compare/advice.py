@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.needs import describe_needs, merge_needs
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.sizing.compare.columns import Column, list_columns
 from oneleader.sizing.compare.number_format import format_count, format_rough_availability, format_size, join_words
 from oneleader.sizing.compare.result import PROVED, Comparison, SizeResult

@@ -9,6 +9,7 @@ from msgspec import UNSET, UnsetType
 from msgspec.structs import replace
 
 from oneleader.given_values import convert_for_json, convert_for_nodes
+from oneleader.modelcheck.evidence import table as verdicts
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, ScenarioResult
 from oneleader.modelcheck.render.conditions import describe_timely_failures
 from oneleader.modelcheck.render.json_parts import (
@@ -29,7 +30,6 @@ from oneleader.modelcheck.render.json_parts import (
     with_description,
 )
 from oneleader.modelcheck.render.table_json import RowPart, convert_table
-from oneleader.modelcheck.search import verdict
 from oneleader.sizing.compare.advice import recommend
 from oneleader.sizing.compare.columns import list_columns
 from oneleader.sizing.compare.commentary import build_commentary
@@ -214,7 +214,7 @@ class IdlePart(Part):
 
 
 class CheckPart(Part):
-    answer: verdict.Answer
+    answer: verdicts.Answer
     reason: str
     states: Count
     all_states: Annotated[bool, with_description("Whether the search covered every state within the bounds.")]

@@ -10,11 +10,11 @@ from rich.console import Group, RenderableType
 from rich.table import Table
 from rich.text import Text
 
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.fault_tolerance.scenarios import SURVIVED
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT
 from oneleader.modelcheck.render.chart import render_chart
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.sizing.compare.advice import describe_safety
 from oneleader.sizing.compare.commentary import build_commentary, describe_constants, describe_unmodelled_options
 from oneleader.sizing.compare.evidence import describe_safety_evidence, list_evidence_notes

@@ -6,15 +6,16 @@ from collections.abc import Mapping
 from dataclasses import field, replace
 
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Status, raise_if_interrupted
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
+from oneleader.modelcheck.evidence.outcome import Status, raise_if_interrupted
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.needs import Need
 from oneleader.modelcheck.proof.explain.saved_violations import save_violation
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.reuse import recall_or_compute
 from oneleader.modelcheck.search.safety.full_links import correct_for_full_link
 from oneleader.modelcheck.search.schedule.checks import Options, explore
-from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, collect_needs
+from oneleader.modelcheck.search.verdict import Exploration, Result, collect_needs
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.source_check.pending import defer_checks, wait_for_checks
 from oneleader.spec.immutable import immutable

@@ -10,11 +10,11 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import pairwise
 
 from oneleader.given_values import convert_for_nodes, describe_given_values
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.fault_tolerance.scenarios import ScenarioResult, describe_scenario
 from oneleader.modelcheck.liveness.models.needs import describe_needs
 from oneleader.modelcheck.render.conditions import warn_of_timely_findings
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.sizing.compare.columns import Column, list_columns
 from oneleader.sizing.compare.number_format import (
     format_availability,

@@ -7,11 +7,11 @@ from dataclasses import replace
 
 from oneleader.modelcheck.base.budgets import DEADLINE_STEPS
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.table import Cell, Mark
 from oneleader.modelcheck.liveness.timely.deadlines import find_missed_deadline
 from oneleader.modelcheck.liveness.timely.stalls import find_stalls
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.search.options import Options
-from oneleader.modelcheck.search.table import Cell, Mark
 from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.sizing.compare.columns import Column, list_columns
 from oneleader.sizing.compare.request import Request

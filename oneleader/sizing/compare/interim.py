@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.needs import describe_needs
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.sizing.compare.check_results import SafetyScope
 from oneleader.sizing.compare.evidence import describe_scope

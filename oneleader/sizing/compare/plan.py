@@ -11,11 +11,11 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS
 from oneleader.modelcheck.render.conditions import describe_timely_findings
 from oneleader.modelcheck.search.random_runs import timely_runs
 from oneleader.modelcheck.search.schedule.tasks import NO_ANSWER
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.sizing.compare import stages, trial_job
 from oneleader.sizing.compare.interim import describe_safety, describe_tolerance
 from oneleader.sizing.compare.record import Cells, Record

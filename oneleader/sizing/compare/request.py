@@ -8,8 +8,8 @@ from pathlib import Path
 
 from oneleader.modelcheck.base.budgets import RECOVERY_BUDGET_STATES
 from oneleader.modelcheck.base.memory import get_default_memory_limit
-from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.fault_tolerance.engines import EngineSettings
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.options import Options

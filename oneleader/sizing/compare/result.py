@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
+from oneleader.modelcheck.evidence.table import Answer, Cell, Mark
 from oneleader.modelcheck.fault_tolerance.excuses import Excuse
 from oneleader.modelcheck.liveness.models.needs import Need, merge_needs
 from oneleader.modelcheck.liveness.results import TimelyResult
-from oneleader.modelcheck.search.table import Cell, Mark
-from oneleader.modelcheck.search.verdict import Answer, collect_needs
+from oneleader.modelcheck.search.verdict import collect_needs
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace

@@ -11,20 +11,20 @@ from oneleader.modelcheck.analysis.lower_bounds import lower_bounds
 from oneleader.modelcheck.analysis.reductions import steps_commute
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.budgets import CHECK_THRESHOLD_STATES
-from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
-from oneleader.modelcheck.base.outcome import Status, raise_if_interrupted
+from oneleader.modelcheck.base.store.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
+from oneleader.modelcheck.evidence.outcome import Status, raise_if_interrupted
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.explain.saved_violations import drop_liveness, save_violation
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
-from oneleader.modelcheck.render.report import describe_bounds
-from oneleader.modelcheck.search.models import describe_sizes
+from oneleader.modelcheck.search.models import describe_bounds, describe_sizes
 from oneleader.modelcheck.search.options import EngineOptions, Options, build_default_options
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
 from oneleader.modelcheck.search.schedule.checks import plan_models, recall_check
 from oneleader.modelcheck.search.schedule.plan import REFUTATION
 from oneleader.modelcheck.search.schedule.runner import Runner
 from oneleader.modelcheck.search.schedule.tasks import Request
-from oneleader.modelcheck.search.verdict import Answer, Exploration
+from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.sizing.compare.check_results import (
     UNCHECKED,

@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 
 from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds
 from oneleader.modelcheck.search.schedule.checks import Options
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.sizing.compare.check_results import CheckSummary, SafetyScope, check_size
 from oneleader.sizing.compare.result import PROVED, ProofStatus
 from oneleader.sizing.compare.safety import add_safety, try_other_founders

@@ -6,8 +6,9 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager, suppress
 from dataclasses import replace
 
-from oneleader.modelcheck.base.outcome import raise_if_interrupted
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
+from oneleader.modelcheck.evidence.outcome import raise_if_interrupted
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.fault_tolerance.engines import Engines, open_engines
 from oneleader.modelcheck.fault_tolerance.scenarios import Scenario, describe_scenario
 from oneleader.modelcheck.proof.explain.saved_violations import load_violation
@@ -17,7 +18,6 @@ from oneleader.modelcheck.search.random_runs.timely_runs import list_timely_find
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
 from oneleader.modelcheck.search.reuse import recall_or_compute
 from oneleader.modelcheck.search.schedule.tasks import NO_ANSWER
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.sizing.compare import safety
 from oneleader.sizing.compare.check_results import CheckSummary, SafetyScope, check_size

@@ -11,10 +11,10 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.fault_tolerance.scenarios import SURVIVED, ScenarioResult
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.sizing.compare.advice import describe_condition, describe_safety, is_refuted_by_trials, recommend
 from oneleader.sizing.compare.as_table import NOTHING, format_runs, format_violations, wrap
 from oneleader.sizing.compare.columns import Column, list_columns

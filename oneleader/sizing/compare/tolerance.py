@@ -8,7 +8,7 @@ from itertools import product
 from math import isclose
 from typing import Literal
 
-from oneleader.modelcheck.base.outcome import raise_if_interrupted
+from oneleader.modelcheck.evidence.outcome import raise_if_interrupted
 from oneleader.modelcheck.fault_tolerance.listing import check_all_listed, check_crash_count
 from oneleader.modelcheck.fault_tolerance.scenarios import (
     SURVIVED,

@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
+from oneleader.modelcheck.evidence.table import Answer, Cell, Mark, Table, join_cases, merge_tables
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.liveness.models.needs import describe_needs
-from oneleader.modelcheck.search.table import Cell, Mark, Table, join_cases, merge_tables
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.properties import FAILURE, property_names
 from oneleader.sizing.compare.columns import Column, list_columns
 from oneleader.sizing.compare.result import PROVED, Comparison, SizeResult

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from oneleader.modelcheck.render.layout import format_section
+from oneleader.modelcheck.base.words import format_section
 from oneleader.sizing.trials.measurements import Measurement
 from oneleader.sizing.trials.probe import SweepParameters
 from oneleader.sizing.tune.report import (

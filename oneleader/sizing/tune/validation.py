@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
-from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
+from oneleader.modelcheck.evidence.table import EXIT_STATUS, Answer
 from oneleader.sizing.trials.measurements import Measurement
 from oneleader.sizing.trials.pool import Workers
 from oneleader.sizing.trials.probe import SweepParameters

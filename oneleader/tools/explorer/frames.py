@@ -7,8 +7,10 @@ from itertools import dropwhile
 
 from msgspec import UNSET, structs
 
-from oneleader.modelcheck.render.layout import join_words
-from oneleader.modelcheck.render.report import describe_bounds, describe_model_faults, describe_network
+from oneleader.modelcheck.base.words import join_words
+from oneleader.modelcheck.proof.trusted.certificate.phrases import describe_network
+from oneleader.modelcheck.render.report import describe_model_faults
+from oneleader.modelcheck.search.models import describe_bounds
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState, State, StepKind, Successor
 from oneleader.modelcheck.semantics.properties import (
     FAILURE,

@@ -19,7 +19,7 @@ from starlette.routing import Mount, Route
 from starlette.staticfiles import StaticFiles
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from oneleader.modelcheck.render.report import describe_faults
+from oneleader.modelcheck.proof.trusted.certificate.phrases import describe_faults
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.formatting.format import format_source
 from oneleader.spec.source import Source

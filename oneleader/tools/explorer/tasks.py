@@ -7,8 +7,8 @@ from dataclasses import replace
 from typing import Literal, assert_never
 
 from oneleader.api.results import ignore
-from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.native.compilation.build import QUICKLY_COMPILED
 from oneleader.modelcheck.render.state_graph import TooManyStatesError
 from oneleader.modelcheck.search.advice.goal import parse_goal, search_goal

@@ -14,7 +14,7 @@ from pygls.exceptions import JsonRpcException
 from pygls.lsp.server import LanguageServer
 from pygls.uris import to_fs_path
 
-from oneleader.modelcheck.search.verdict import Answer
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.spec.formatting.render import summarize_diagnostics
 from oneleader.tools.lsp.check_results import describe_answer
 from oneleader.tools.lsp.diagnostics import collect_diagnostics

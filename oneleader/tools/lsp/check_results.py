@@ -6,10 +6,10 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from oneleader.modelcheck.evidence.table import NO_DEAD_CODE, Answer, Mark
 from oneleader.modelcheck.render.table_json import RowPart
 from oneleader.modelcheck.render.verdict_schema import ExplorationPart, VerdictFile
-from oneleader.modelcheck.search.table import NO_DEAD_CODE, Mark
-from oneleader.modelcheck.search.verdict import Answer, Result
+from oneleader.modelcheck.search.verdict import Result
 from oneleader.modelcheck.semantics.properties import FAILURE, LEADER_HOLDS_QUORUM, QUORUMS_INTERSECT
 from oneleader.spec import syntax
 from oneleader.spec.linting.writes import WRITES_FOLLOW_TOKENS

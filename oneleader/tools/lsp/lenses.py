@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from oneleader.modelcheck.render.layout import join_words
+from oneleader.modelcheck.base.words import join_words
 from oneleader.spec.source import Span
 from oneleader.spec.syntax import Word
 from oneleader.spec.types import NatType, find_numeric_type

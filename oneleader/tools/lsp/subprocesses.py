@@ -15,8 +15,8 @@ from pathlib import Path
 
 import msgspec
 
+from oneleader.modelcheck.evidence.table import BAD_INPUT, EXIT_STATUS, Answer
 from oneleader.modelcheck.render.verdict_schema import VerdictFile
-from oneleader.modelcheck.search.verdict import BAD_INPUT, EXIT_STATUS, Answer
 from oneleader.spec.immutable import immutable
 from oneleader.spec.source import TextDecodeError, read_text
 

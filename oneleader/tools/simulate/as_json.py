@@ -20,9 +20,9 @@ from oneleader.modelcheck.render.json_parts import (
     to_builtins,
     with_description,
 )
+from oneleader.modelcheck.render.validation_json import Refused, convert_refusal
 from oneleader.modelcheck.replay.trace_writer import trace_to_json
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, property_names
-from oneleader.modelcheck.trace_validation.as_json import Refused, convert_refusal
 from oneleader.modelcheck.trace_validation.mismatch import Refusal
 from oneleader.modelcheck.trace_validation.monitor import PropertyViolatedError, list_unchecked_properties
 from oneleader.modelcheck.traces.trace import Trace

@@ -9,7 +9,7 @@ from oneleader.addons.diff.alignment import IncomparableError, align_models, ite
 from oneleader.addons.diff.describe import explain_divergence
 from oneleader.addons.diff.search import search, search_natively
 from oneleader.addons.diff.trace_inclusion import InclusionProblem
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.search.schedule.checks import Options
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.protocol import Protocol

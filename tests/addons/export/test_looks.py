@@ -10,7 +10,7 @@ import pytest
 from oneleader.addons.export.instance import InexpressibleError
 from oneleader.addons.export.murphi.program import export_murphi
 from oneleader.addons.export.tla.module import export_tla
-from oneleader.modelcheck.base.outcome import Limits, Outcome
+from oneleader.modelcheck.evidence.outcome import Limits, Outcome
 from oneleader.modelcheck.search.safety.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.explore import explore_reachable
 from oneleader.modelcheck.semantics.model import Model

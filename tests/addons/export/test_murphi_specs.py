@@ -8,7 +8,7 @@ import pytest
 
 from oneleader.addons.export.murphi.program import export_murphi
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.native.bindings.engine import NativeSearch, build_explorer
 from oneleader.spec.protocol import PropertyKind
 from oneleader.spec.typechecking.typecheck import load

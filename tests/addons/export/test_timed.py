@@ -13,7 +13,7 @@ from oneleader.addons.export.murphi.program import export_murphi
 from oneleader.addons.export.tla.inductive import export_induction_check
 from oneleader.addons.export.tla.module import export_tla
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.base.outcome import Limits, Outcome
+from oneleader.modelcheck.evidence.outcome import Limits, Outcome
 from oneleader.modelcheck.native.bindings.engine import build_explorer
 from oneleader.modelcheck.search.safety.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.explore import explore_reachable

@@ -9,7 +9,7 @@ import pytest
 
 from oneleader.addons.export.instance import InexpressibleError
 from oneleader.addons.export.tla.module import export_tla
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.search.safety.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import For, Self, Send

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import HealthCheck, Phase, given, settings
 
 from oneleader.addons.export.tla.module import export_tla
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.search.safety.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.renaming import count_orbits
 from tests.properties.protocols import Explored, models

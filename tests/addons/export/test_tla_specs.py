@@ -8,7 +8,7 @@ import pytest
 
 from oneleader.addons.export.tla.module import export_tla
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.base.outcome import Limits, Outcome
+from oneleader.modelcheck.evidence.outcome import Limits, Outcome
 from oneleader.modelcheck.native.bindings.engine import NativeSearch, build_explorer
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.schedule.checks import Options

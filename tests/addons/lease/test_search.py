@@ -23,10 +23,11 @@ from oneleader.addons.lease.search import (
     load_protocol,
 )
 from oneleader.addons.lease.settings import Settings
-from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.evidence.outcome import Status
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.schedule.checks import Options
-from oneleader.modelcheck.search.verdict import Answer, Verdict
+from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.protocol import Check, Protocol
 from oneleader.spec.source import Source

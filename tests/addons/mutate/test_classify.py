@@ -18,7 +18,7 @@ from oneleader.addons.mutate.classify import (
 )
 from oneleader.addons.mutate.mutants import generate_mutants
 from oneleader.addons.mutate.survey import OriginalViolatedError, Survey, SurveyRun
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
 from oneleader.modelcheck.search.schedule.evidence import FinishedSearch
 from oneleader.modelcheck.traces.trace import is_behaviour

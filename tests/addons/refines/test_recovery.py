@@ -7,11 +7,11 @@ from oneleader.addons.refines.recovery import prove_recovery
 from oneleader.addons.refines.verdict import Recovery
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.package import generate_package
-from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.evidence.outcome import Limits
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.runtime.protocol.steps import Send
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.overrides import check_from

@@ -12,7 +12,7 @@ from oneleader.addons.refines.pair import (
 )
 from oneleader.addons.refines.smt_check import check_refinement_at_size
 from oneleader.addons.refines.verdict import Refinement, check_refinement
-from oneleader.modelcheck.search.verdict import Answer
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.diagnostics import SpecError

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.proof.explain.as_text import describe_proof
 from oneleader.modelcheck.proof.trusted.result import RecoveryGap
+from oneleader.modelcheck.render.proof.as_text import describe_proof
 from tests.compiler import needs_compiler
 from tests.support.commands import VIOLATED, run_cli
 

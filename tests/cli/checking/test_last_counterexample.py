@@ -9,7 +9,7 @@ import pytest
 
 from oneleader.cli.checking import check as command
 from oneleader.cli.checking import last_counterexample
-from oneleader.modelcheck.base.earlier_runs import REUSE_VARIABLE
+from oneleader.modelcheck.base.store.earlier_runs import REUSE_VARIABLE
 from tests.cli.elections import TINY
 from tests.golden import assert_golden
 from tests.support.commands import HOLDS, VIOLATED, Result, run_cli

@@ -17,7 +17,7 @@ from oneleader.api.vetting import Vetting
 from oneleader.cli.nodes import preflight
 from oneleader.cli.output import file_sets
 from oneleader.cli.output.console import write
-from oneleader.modelcheck.search.table import Table
+from oneleader.modelcheck.evidence.table import Table
 from oneleader.outputs import kinds
 from tests.paths import ROOT
 from tests.support.commands import Result, run_cli, run_cli_process

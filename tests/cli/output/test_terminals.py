@@ -12,7 +12,7 @@ import pytest
 
 from oneleader.__main__ import main
 from oneleader.cli.output.console import fit_text
-from oneleader.modelcheck.render.layout import format_section
+from oneleader.modelcheck.base.words import format_section
 from oneleader.runtime.base.terminal import print_fitted
 from tests.paths import ROOT
 from tests.support.commands import cli_command, run_cli

@@ -9,7 +9,7 @@ import pytest
 from oneleader.modelcheck.analysis.abstraction import find_abstraction
 from oneleader.modelcheck.analysis.dead_variables import find_dead_variables
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.native.bindings.engine import NativeSearch, build_explorer
 from oneleader.spec.protocol import Network
 from tests.compiler import needs_compiler

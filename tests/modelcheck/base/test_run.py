@@ -10,10 +10,10 @@ from threading import Event
 
 import pytest
 
-from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunCancelledError, RunContext
 from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
-from oneleader.modelcheck.checkpoint.serialization import digest
+from oneleader.modelcheck.base.store.serialization import digest
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 
 
 def make_cancelled_run() -> RunContext:

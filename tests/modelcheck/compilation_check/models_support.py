@@ -6,9 +6,9 @@ from unittest.mock import patch
 
 from oneleader.modelcheck.analysis.abstraction import find_abstraction
 from oneleader.modelcheck.analysis.reductions import ALL, compute_reductions, steps_commute
-from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.compilation_check.requests import request_abstraction_check, request_safety_check
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.liveness.check import check_liveness
 from oneleader.modelcheck.liveness.graphs.packed_graph import SearchStoppedError
 from oneleader.modelcheck.liveness.searches.elections import explore_elections

@@ -71,7 +71,7 @@ def test_named_option_finds_the_violation():
 )
 def test_unconfirmed_result_is_not_stored(options, tmp_path, monkeypatch):
     monkeypatch.setenv("ONELEADER_REUSE", "1")
-    monkeypatch.setattr("oneleader.modelcheck.base.earlier_runs.cache_directory", lambda: tmp_path)
+    monkeypatch.setattr("oneleader.modelcheck.base.store.earlier_runs.cache_directory", lambda: tmp_path)
     with plant(FAULTS["property-not-evaluated"]):
         assert [run_cli("check", SPECS / "chain.elect", *options, cwd=tmp_path).returncode for _ in range(2)] == [3, 3]
 

@@ -60,7 +60,7 @@ def test_choice_of_constants_is_confirmed(command):
 
 def test_stored_assignments_do_not_stand_for_unchecked_ones(tmp_path, monkeypatch):
     monkeypatch.setenv("ONELEADER_REUSE", "1")
-    monkeypatch.setattr("oneleader.modelcheck.base.earlier_runs.cache_directory", lambda: tmp_path)
+    monkeypatch.setattr("oneleader.modelcheck.base.store.earlier_runs.cache_directory", lambda: tmp_path)
     protocol = load("ranked")
     with plant(FAULTS["sum-of-constants"]):
         for model in plan_models(protocol, protocol.checks[0], OPTIONS):

@@ -54,7 +54,7 @@ def test_counterexample_waits_for_no_comparison(budgets):
 
 def test_later_command_finds_the_comparison_in_the_cache(budgets, tmp_path, monkeypatch):
     monkeypatch.setenv("ONELEADER_REUSE", "1")
-    monkeypatch.setattr("oneleader.modelcheck.base.earlier_runs.cache_directory", lambda: tmp_path)
+    monkeypatch.setattr("oneleader.modelcheck.base.store.earlier_runs.cache_directory", lambda: tmp_path)
     protocol = api.load(SPECS / "sliced.elect")
     for _ in range(2):
         background._passed.clear()

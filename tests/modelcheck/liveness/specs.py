@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.reductions import ALL
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.results import LeadsToResult, RecoversResult
 from oneleader.modelcheck.liveness.searches.leads_to import check_leads_to
 from oneleader.modelcheck.liveness.searches.recovers import check_recovers

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from oneleader.api.checking import check as check_protocol
-from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.evidence.outcome import Status
 from oneleader.modelcheck.liveness.counterexamples import replay
 from oneleader.modelcheck.liveness.graphs.packed_graph import SearchStoppedError
 from oneleader.modelcheck.liveness.results import Reason

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import pytest
 
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness import check as liveness
 from oneleader.modelcheck.liveness.searches import leads_to
 from oneleader.modelcheck.render.report import report
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer, Result
+from oneleader.modelcheck.search.verdict import Result
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 

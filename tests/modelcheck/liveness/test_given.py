@@ -7,12 +7,12 @@ from unittest.mock import Mock
 
 import pytest
 
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.stays_model import build_stays_model, iter_protected_quorums
 from oneleader.modelcheck.liveness.searches import stays
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from oneleader.api.checking import check as check_protocol
-from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.searches.recovers import check_recovers, reject_lost_messages
 from oneleader.modelcheck.liveness.searches.sampled_recovers import sample_recovers

@@ -6,8 +6,8 @@ from unittest.mock import Mock
 
 import pytest
 
-from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.evidence.outcome import Status
 from oneleader.modelcheck.liveness.check import liveness_properties, make_stopped_result
 from oneleader.modelcheck.native.bindings.engine import run_cancellable
 from oneleader.modelcheck.proof.explain import counterexamples

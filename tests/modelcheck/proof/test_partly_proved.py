@@ -9,11 +9,11 @@ from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof import induction
 from oneleader.modelcheck.proof.explain import explanations
-from oneleader.modelcheck.proof.explain.as_text import describe_proof
 from oneleader.modelcheck.proof.prove import ProofOptions, prove, prove_or_refute
 from oneleader.modelcheck.proof.search.searches import plan_searches
 from oneleader.modelcheck.proof.task import ProofTask
 from oneleader.modelcheck.proof.trusted.clauses import omit_properties
+from oneleader.modelcheck.render.proof.as_text import describe_proof
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from tests.modelcheck.proof.controls_support import prove_as_written

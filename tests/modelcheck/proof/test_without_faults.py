@@ -12,13 +12,13 @@ import pytest
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.explain import write_certificate
-from oneleader.modelcheck.proof.explain.proof_table import tabulate_proof
-from oneleader.modelcheck.proof.explain.verdict_json import proof_to_json
+from oneleader.modelcheck.proof.explain.facts import tabulate_proof
 from oneleader.modelcheck.proof.explain.write_certificate import save_certificate
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.trusted.certificate.layout import MANIFEST
 from oneleader.modelcheck.proof.trusted.certificate.manifest import InvalidCertificateError
 from oneleader.modelcheck.proof.trusted.result import Proof, describe_proof_claims
+from oneleader.modelcheck.render.proof.verdict_json import proof_to_json
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.protocol import FaultKind
 from oneleader.spec.source import Source

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import pytest
 
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.replay.run import replay
 from oneleader.modelcheck.replay.trace_file import read_trace
 from oneleader.modelcheck.replay.trace_writer import write_trace
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer, Verdict
+from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
 from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.spec.diagnostics import SpecError

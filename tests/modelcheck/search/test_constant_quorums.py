@@ -6,7 +6,7 @@ import pytest
 
 from oneleader.modelcheck.analysis.dead_variables import find_dead_variables
 from oneleader.modelcheck.analysis.reductions import ALL
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.searches.recovers import check_recovers
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.safety.python_engine import PythonSearch

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.models import build_models, describe_sizes
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.traces.trace import is_behaviour
 from tests.compiler import needs_compiler
 from tests.modelcheck.upgrades.specs import protocol

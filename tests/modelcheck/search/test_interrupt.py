@@ -13,13 +13,13 @@ import pytest
 from oneleader.addons.fault_injection.counterexample import find_split_brain_order
 from oneleader.cli.nodes.preflight import vet_or_exit
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.base.outcome import Limits, Progress, Status
+from oneleader.modelcheck.evidence.outcome import Limits, Progress, Status
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.native.bindings.engine import NativeSearch, build_explorer
 from oneleader.modelcheck.render.report import format_exploration
 from oneleader.modelcheck.search.safety import exploration
 from oneleader.modelcheck.search.safety.python_engine import PythonSearch
 from oneleader.modelcheck.search.schedule import checks
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.typecheck import load
 from tests.modelcheck.semantics.oracle_support import model

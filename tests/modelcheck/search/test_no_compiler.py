@@ -5,12 +5,13 @@ from __future__ import annotations
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.native.compilation import build
 from oneleader.modelcheck.search import no_compiler
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer, PythonLimit, Result
+from oneleader.modelcheck.search.verdict import PythonLimit, Result
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from tests.support.commands import run_cli

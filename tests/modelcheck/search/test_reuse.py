@@ -14,8 +14,8 @@ import pytest
 
 from oneleader import api
 from oneleader.cli.nodes.unattended import warn_about_requests
-from oneleader.modelcheck.base import earlier_runs
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.base.store import earlier_runs
 from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
 from oneleader.modelcheck.fault_tolerance.sampled import SampledTolerance
 from oneleader.modelcheck.fault_tolerance.scenarios import iter_crash_scenarios

@@ -1,8 +1,8 @@
 """What a row of a check leaves out, of faults and of what the network does."""
 
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.protocol import Network
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer, Verdict
+from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check

@@ -7,11 +7,11 @@ from dataclasses import replace
 import pytest
 
 from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, compute_reductions
-from oneleader.modelcheck.base.outcome import Limits, Outcome
+from oneleader.modelcheck.evidence.outcome import Limits, Outcome
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.native.bindings.engine import NativeSearch, build_explorer
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, explore, run_check
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.typechecking.overrides import check_from
 from tests.modelcheck.semantics.oracle_support import model, protocol

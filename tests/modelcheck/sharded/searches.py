@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.base.outcome import Limits, Outcome
+from oneleader.modelcheck.evidence.outcome import Limits, Outcome
 from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch, Words, compile_model
 from oneleader.modelcheck.native.bindings.shard import add_sharding
 from oneleader.modelcheck.native.generation.emit import emit

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.native.bindings.checkpoint import CheckpointError
 from oneleader.modelcheck.native.bindings.engine import Explorer
 from oneleader.modelcheck.sharded.journal import HEADER, Journal

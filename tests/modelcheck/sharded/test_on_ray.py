@@ -18,10 +18,10 @@ from oneleader import __version__
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base import ray_cluster
 from oneleader.modelcheck.base.executor import open_workers
-from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.ray_cluster import ClusterError, connect_to_cluster, list_machines
 from oneleader.modelcheck.base.ray_executor import map_on_cluster
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.native.bindings.engine import Explorer
 from oneleader.modelcheck.native.compilation.build import CompilerNotFoundError
 from oneleader.modelcheck.sharded.ray_pool import RayPool

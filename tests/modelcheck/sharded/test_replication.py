@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.native.bindings.engine import Explorer
 from oneleader.modelcheck.sharded.replication import assign_replicas
 from oneleader.modelcheck.sharded.worker_pool import WorkerPlacement

@@ -12,8 +12,8 @@ from types import SimpleNamespace
 import pytest
 
 from bench.checker.traces import SPEC, write_traces
+from oneleader.modelcheck.render.validation_json import validation_to_json
 from oneleader.modelcheck.trace_validation import causal_order, spool
-from oneleader.modelcheck.trace_validation.as_json import validation_to_json
 from oneleader.modelcheck.trace_validation.spool import Storage
 from oneleader.modelcheck.trace_validation.trace_file import InvalidTraceError, read_traces
 from oneleader.modelcheck.trace_validation.validate import validate

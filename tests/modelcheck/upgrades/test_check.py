@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.search.recovery.bounded import add_verified_lemmas
+from oneleader.modelcheck.render.upgrade.as_text import report
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.traces.trace import is_behaviour
-from oneleader.modelcheck.upgrades.as_text import report
 from oneleader.modelcheck.upgrades.check import Upgrade, check_upgrade, get_violated_property
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD, World, build_mixed_cluster
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode

@@ -2,8 +2,8 @@
 
 import pytest
 
+from oneleader.modelcheck.render.upgrade.as_text import report
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions, Options
-from oneleader.modelcheck.upgrades.as_text import report
 from oneleader.modelcheck.upgrades.check import check_upgrade
 from oneleader.modelcheck.upgrades.mixed_cluster import World, build_unchecked_cluster
 from oneleader.modelcheck.upgrades.quorums import find_disjoint_quorums

@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 from oneleader import api
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.package import generate_package
-from oneleader.modelcheck.upgrades.as_text import describe_discarded
+from oneleader.modelcheck.render.upgrade.as_text import describe_discarded
 from oneleader.modelcheck.upgrades.mixed_cluster import World, build_mixed_cluster
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
 from oneleader.spec.analysis.upgrade import IncompatibleSpecsError, compare_for_upgrade, parse_initializers

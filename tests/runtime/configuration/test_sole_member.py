@@ -10,10 +10,10 @@ from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.package import generate_package
 from oneleader.generated.production.node import PROCESS
 from oneleader.generated.raft.node import PROCESS as RAFT
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.runtime.configuration.reading import Config, settings_of
 from oneleader.runtime.node.api import open_node
 from oneleader.spec.analysis.identity import COMPATIBLE, identity

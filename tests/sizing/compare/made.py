@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.table import Answer as Verdict
 from oneleader.modelcheck.fault_tolerance.scenarios import (
     Answer,
     Scenario,
@@ -13,7 +14,6 @@ from oneleader.modelcheck.fault_tolerance.scenarios import (
 from oneleader.modelcheck.proof.search.recovery.extend import is_election_promising
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.search.schedule.checks import Options
-from oneleader.modelcheck.search.verdict import Answer as Verdict
 from oneleader.sizing.compare.check_results import CheckSummary
 from oneleader.sizing.compare.proofs import Proofs, Prover
 from oneleader.sizing.compare.quorums import Quorum

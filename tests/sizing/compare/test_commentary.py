@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 
+from oneleader.modelcheck.evidence.table import Answer as Verdict
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer
-from oneleader.modelcheck.search.verdict import Answer as Verdict
 from oneleader.sizing.compare.commentary import build_commentary, describe_unmodelled_options
 from oneleader.sizing.compare.tolerance import Availability
 from oneleader.sizing.trials.distributions import Constant

@@ -7,7 +7,7 @@ from statistics import fmean
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.search.verdict import Answer
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.report.evidence import Evidence
 from oneleader.report.guarantees import find_failover
 from oneleader.sizing.compare.columns import list_columns

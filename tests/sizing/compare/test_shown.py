@@ -16,8 +16,8 @@ from jsonschema import Draft202012Validator
 from rich.console import Console
 
 from oneleader.api.comparing import CompareResult
+from oneleader.modelcheck.evidence.table import Answer as Verdict
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, iter_crash_scenarios
-from oneleader.modelcheck.search.verdict import Answer as Verdict
 from oneleader.sizing.compare.advice import recommend
 from oneleader.sizing.compare.as_csv import comparison_to_csv
 from oneleader.sizing.compare.as_json import comparison_to_json

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.formatting.show import show
 from oneleader.spec.source import Source

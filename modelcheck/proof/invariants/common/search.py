@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.checkpoint.result_cache import CacheEntry
+from oneleader.modelcheck.base.store.result_cache import CacheEntry
 from oneleader.modelcheck.proof.invariants.common.any_quorums import abstract_quorums
 from oneleader.modelcheck.proof.invariants.common.backward_search import BackwardSearch, Checkpoint
 from oneleader.modelcheck.proof.invariants.common.clause_source import (

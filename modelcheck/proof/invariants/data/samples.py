@@ -13,8 +13,8 @@ from dataclasses import dataclass
 from itertools import chain, cycle, islice
 
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.base.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.native.bindings.engine import Explorer
 from oneleader.modelcheck.native.bindings.random_walk import MEMORY_BYTES, branch_from, compile_walker, walk
 from oneleader.modelcheck.proof.invariants.common.clause_source import FIRST_SIZE

@@ -6,13 +6,13 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import assert_never
 
+from oneleader.modelcheck.base.words import join_words
 from oneleader.modelcheck.proof.invariants.data.clause import DataClause
 from oneleader.modelcheck.proof.invariants.relational.fact import Fact, Form
 from oneleader.modelcheck.proof.invariants.relational.frames import Clause
 from oneleader.modelcheck.proof.invariants.relational.lease_timers import ClockType
 from oneleader.modelcheck.proof.invariants.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.invariants.templates.shapes import Candidate
-from oneleader.modelcheck.render.layout import join_words
 from oneleader.spec.protocol import Apply, Expression, IsArmed, LeaderQuantification, Local, Read
 from oneleader.spec.traversal import find_nodes, walk_nodes
 from oneleader.spec.types import ProcessType, kind_of

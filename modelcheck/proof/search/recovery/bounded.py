@@ -13,6 +13,7 @@ from functools import lru_cache
 from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.base.budgets import SMALL_SIZE
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.survivors import list_crashable_groups
 from oneleader.modelcheck.proof.search.recovery.goals import is_provable
 from oneleader.modelcheck.proof.search.recovery.lemmas import derive_lemmas, to_claim
@@ -25,7 +26,6 @@ from oneleader.modelcheck.proof.trusted.recovery.confirmation import QUERY_SECON
 from oneleader.modelcheck.proof.trusted.recovery.schedule import find_unschedulable, find_unsupported, name_goal
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.modelcheck.search.schedule.checks import Options, explore
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.initial_states import pick_given_values
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.analysis.own_quorum import find_local_quorum

@@ -12,6 +12,7 @@ from oneleader.modelcheck.proof.trusted.certificate import legacy_v2, legacy_v4
 from oneleader.modelcheck.proof.trusted.certificate.counters import rebuild_spec
 from oneleader.modelcheck.proof.trusted.certificate.layout import MANIFEST, digest, without_to_json
 from oneleader.modelcheck.proof.trusted.certificate.manifest import CertificateContents, ClaimGroup
+from oneleader.modelcheck.proof.trusted.certificate.phrases import time_to_json
 from oneleader.modelcheck.proof.trusted.certificate.report import render_report
 from oneleader.modelcheck.proof.trusted.clauses import INFERRED_HEADING, USER_CLAUSES_HEADING
 from oneleader.modelcheck.proof.trusted.encode.obligations import list_state_properties
@@ -24,7 +25,6 @@ from oneleader.modelcheck.proof.trusted.statements import (
     extract_claim_names,
     list_unproved_claims,
 )
-from oneleader.modelcheck.render.report import time_to_json
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults, with_time
 from oneleader.outputs.system_files import is_left_over
 from oneleader.spec import syntax

@@ -38,6 +38,7 @@ from oneleader.modelcheck.proof.trusted.certificate.directory import replace_dir
 from oneleader.modelcheck.proof.trusted.certificate.guarantees import check_guarantees
 from oneleader.modelcheck.proof.trusted.certificate.layout import COUNTERS, RECOVERY, REDUCED, without_to_json
 from oneleader.modelcheck.proof.trusted.certificate.manifest import FIELDS_ADDED, CertificateContents, read_manifest
+from oneleader.modelcheck.proof.trusted.certificate.phrases import describe_faults, describe_network
 from oneleader.modelcheck.proof.trusted.certificate.recovery import check_recovery
 from oneleader.modelcheck.proof.trusted.certificate.reduced import verify_reduced_claims
 from oneleader.modelcheck.proof.trusted.certificate.verify_size import Cvc5Options, SizeCheckResult, check_size
@@ -51,7 +52,6 @@ from oneleader.modelcheck.proof.trusted.runtime_models.spec_queries import chang
 from oneleader.modelcheck.proof.trusted.scope import ANY, format_size
 from oneleader.modelcheck.proof.trusted.solvers import cvc5_version
 from oneleader.modelcheck.proof.trusted.statements import extract_claim_names
-from oneleader.modelcheck.render.report import describe_faults, describe_network
 from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.outputs import kinds

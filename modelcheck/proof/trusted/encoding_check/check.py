@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import fields
 
-from oneleader.modelcheck.checkpoint.serialization import digest
+from oneleader.modelcheck.base.store.serialization import digest
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.encoding_check.skips import Skip, compare_once
 from oneleader.spec.traversal import renumber_locals

@@ -10,7 +10,7 @@ from concurrent.futures import Future
 from oneleader.modelcheck.base.ray_cluster import ClusterError
 from oneleader.modelcheck.base.ray_executor import submit_to_cluster
 from oneleader.modelcheck.base.signals import defer_interrupts
-from oneleader.modelcheck.checkpoint.result_cache import CacheEntry
+from oneleader.modelcheck.base.store.result_cache import CacheEntry
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT, SolverResponse, Z3Pool, z3_answers, z3_version
 from oneleader.spec.immutable import immutable
 

@@ -8,7 +8,7 @@ from functools import partial
 
 from oneleader.modelcheck.analysis.reductions import PARTIAL_ORDER
 from oneleader.modelcheck.base.budgets import SMALL_SIZE
-from oneleader.modelcheck.base.outcome import raise_if_interrupted
+from oneleader.modelcheck.evidence.outcome import raise_if_interrupted
 from oneleader.modelcheck.liveness.check import CheckpointSettings, check_liveness
 from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.liveness.searches.recovers import RecoveryProver, reject_lost_messages, try_proof

@@ -7,9 +7,9 @@ from dataclasses import replace
 from oneleader.modelcheck.analysis.flooding import can_flood
 from oneleader.modelcheck.analysis.reductions import steps_commute
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import OutOfTimeError
-from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE, CacheEntry
+from oneleader.modelcheck.base.store.result_cache import NO_CACHE, CacheEntry
+from oneleader.modelcheck.evidence.outcome import Status
 from oneleader.modelcheck.liveness.check import liveness_properties
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.safety.adaptive_por import search_reduced

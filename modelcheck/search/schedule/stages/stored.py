@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from functools import partial
 
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.reuse import REUSE_REMARK, EarlierRun, is_reusable
 from oneleader.modelcheck.search.schedule.evidence import FinishedSearch
 from oneleader.modelcheck.search.schedule.resume import ExplorationCheckpoint
 from oneleader.modelcheck.search.schedule.tasks import Task
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.source_check.pending import call_after_checks, wait_for_checks
 
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.analysis.reductions import steps_commute
 from oneleader.modelcheck.base.budgets import SMALL_SIZE, UNREDUCED_SHORTENING_FACTOR
-from oneleader.modelcheck.base.outcome import raise_if_interrupted
+from oneleader.modelcheck.evidence.outcome import raise_if_interrupted
 from oneleader.modelcheck.native.states.state_layout import Layout
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.random_runs.dead_end_shortening import shorten_dead_end

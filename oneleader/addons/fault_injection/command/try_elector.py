@@ -29,7 +29,7 @@ from oneleader.addons.fault_injection.trial import TrialResult
 from oneleader.cli.output.console import fail, handle_output_errors, print_prose
 from oneleader.cli.output.formats import supports_box_drawing
 from oneleader.cli.output.progress import progress_line
-from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
+from oneleader.modelcheck.evidence.table import EXIT_STATUS, Answer
 from oneleader.runtime.configuration.durations import DurationError, parse_duration
 
 DEFAULT_JOBS = 4

@@ -10,13 +10,13 @@ from pathlib import Path
 import pytest
 
 from oneleader.modelcheck.analysis.reductions import ALL
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.evidence.outcome import Limits, Status
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.check import CheckpointSettings, check_liveness
 from oneleader.modelcheck.liveness.graphs.checkpoint import checkpoint_graphs, seconds_left
 from oneleader.modelcheck.liveness.graphs.packed_graph import Graph, compute_liveness_reductions
 from oneleader.modelcheck.native.compilation import tiers
 from oneleader.modelcheck.search.answers import add_liveness_answers
-from oneleader.modelcheck.search.verdict import Answer
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.graphs.checkpoint_support import TRIES
 from tests.modelcheck.liveness.specs import RAFT, model

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.graphs.arrays import map_seeds, read_recovery_flags
 from oneleader.modelcheck.liveness.graphs.packed_graph import SearchStoppedError, open_graph
 from oneleader.modelcheck.liveness.models.phases import Phase

@@ -11,7 +11,7 @@ import msgspec
 import pytest
 
 from oneleader.api.checking import check as check_protocol
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, iter_crash_scenarios
 from oneleader.modelcheck.liveness.models.needs import OLD_MESSAGES, Attempt, Need, find_needs, merge_needs

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.models.stays_model import iter_protected_quorums
 from oneleader.modelcheck.liveness.models.survivors import is_least_quorum, list_crashable_groups

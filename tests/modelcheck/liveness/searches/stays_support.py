@@ -2,7 +2,7 @@
 
 from oneleader import api
 from oneleader.modelcheck.analysis.reductions import ALL
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.results import StaysResult
 from oneleader.modelcheck.liveness.searches.abstract_stays import try_abstraction
 from oneleader.modelcheck.liveness.searches.pipeline import LivenessTask

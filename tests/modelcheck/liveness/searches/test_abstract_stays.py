@@ -7,8 +7,8 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.compilation_check import requests
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.liveness.graphs import compilation
 from oneleader.modelcheck.liveness.graphs.stays_graphs import StaysGraphs
 from oneleader.modelcheck.liveness.models.phases import Phase

@@ -8,7 +8,8 @@ from pathlib import Path
 import pytest
 
 from oneleader.modelcheck.analysis.reductions import ALL
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.check import check_liveness
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
@@ -22,7 +23,6 @@ from oneleader.modelcheck.replay.trace_file import read_trace
 from oneleader.modelcheck.replay.trace_writer import write_trace
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.modelcheck.traces.describe import CALM, FOR_EVER
 from oneleader.modelcheck.traces.trace import is_behaviour

@@ -7,7 +7,7 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.liveness.check import check_liveness
 from oneleader.modelcheck.liveness.counterexamples import stabilization_replay
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation

@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.evidence.outcome import Limits, Status
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.liveness.searches.leads_to import check_leads_to
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from tests.compiler import needs_compiler

@@ -11,7 +11,7 @@ from hypothesis import event, example, given, settings
 from hypothesis import strategies as st
 
 from oneleader.modelcheck.analysis.shiftable_numbers import find_epochs
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.models.model_preparation import prepare_model
 from oneleader.modelcheck.liveness.reference import leads_to as reference_leads_to

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import pytest
 
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.liveness.models.survivors import list_crash_groups, list_quorum_complements
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer, Result
+from oneleader.modelcheck.search.verdict import Result
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.source import Source

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
 from oneleader.modelcheck.liveness.models.bounded_response_model import BOUND_INCREMENTS

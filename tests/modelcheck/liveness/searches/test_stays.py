@@ -7,7 +7,8 @@ from dataclasses import replace
 
 import pytest
 
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
 from oneleader.modelcheck.liveness.models.stays_model import iter_protected_quorums
@@ -19,7 +20,6 @@ from oneleader.modelcheck.replay.trace_file import read_trace
 from oneleader.modelcheck.replay.trace_writer import TraceError, write_trace
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.modelcheck.traces.trace import Trace, is_behaviour
 from oneleader.spec.diagnostics import SpecError

@@ -6,11 +6,12 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
 from oneleader.modelcheck.liveness.searches import stays
-from oneleader.modelcheck.render.conditions import NO_EARLIER_INPUT, describe_conditions
+from oneleader.modelcheck.render.conditions import describe_conditions
+from oneleader.modelcheck.search.conditions import NO_EARLIER_INPUT
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
 from tests.compiler import needs_compiler

@@ -3,7 +3,7 @@
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.check import has_deadline, liveness_properties
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.results import Reason

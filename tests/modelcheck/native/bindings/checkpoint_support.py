@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from pathlib import Path
 
-from oneleader.modelcheck.base.outcome import Limits, Outcome
+from oneleader.modelcheck.evidence.outcome import Limits, Outcome
 from oneleader.modelcheck.native.bindings.checkpoint import CheckpointedSearch
 from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch
 

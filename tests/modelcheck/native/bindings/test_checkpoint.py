@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.native.bindings.checkpoint import (
     CheckpointedSearch,
     CheckpointError,

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.native.bindings import random_walk
 from oneleader.modelcheck.native.bindings.engine import NativeSearch, build_explorer
 from oneleader.modelcheck.native.bindings.random_walk import WalkResult, compile_walker, walk

@@ -11,7 +11,7 @@ from threading import Timer
 import pytest
 
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.base.outcome import Limits, Outcome, Progress, Status
+from oneleader.modelcheck.evidence.outcome import Limits, Outcome, Progress, Status
 from oneleader.modelcheck.native.bindings.engine import NativeSearch, build_explorer
 from oneleader.modelcheck.native.compilation import build
 from oneleader.modelcheck.semantics.model import Model

@@ -15,8 +15,8 @@ from itertools import cycle
 import pytest
 
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.liveness.graphs import packed_graph
 from oneleader.modelcheck.liveness.graphs.arrays import copy_edges
 from oneleader.modelcheck.liveness.graphs.compilation import compile_with_goals

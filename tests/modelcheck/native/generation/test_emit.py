@@ -9,7 +9,7 @@ from math import factorial, prod
 import pytest
 
 from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, Reductions, compute_reductions
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.native.bindings.engine import Explorer, NativeSearch, build_explorer
 from oneleader.modelcheck.semantics.explore import explore_reachable, list_valid_targets
 from oneleader.modelcheck.semantics.model import Link, Model, Name, Packet, ProcessState, State, packet_order

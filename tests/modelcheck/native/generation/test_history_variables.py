@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from oneleader.modelcheck.analysis.reductions import ALL, DEAD_MESSAGES, Reductions, compute_reductions
-from oneleader.modelcheck.base.outcome import Limits, Outcome
+from oneleader.modelcheck.evidence.outcome import Limits, Outcome
 from oneleader.modelcheck.native.bindings.engine import NativeSearch, build_explorer
 from oneleader.modelcheck.search.safety.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.model import Model

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.base.outcome import Limits, Status, describe_probability
+from oneleader.modelcheck.evidence.outcome import Limits, Status, describe_probability
 from oneleader.modelcheck.native.bindings.checkpoint import compile_with_checkpoints
 from oneleader.modelcheck.native.bindings.engine import NativeSearch, build_explorer
 from oneleader.modelcheck.native.generation.emit import emit

@@ -1,8 +1,8 @@
 """A failed proof names each open step once."""
 
 from oneleader import api
-from oneleader.modelcheck.proof.explain.open_goals import describe_open_goals, list_failing_steps
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.modelcheck.render.proof.open_goals import describe_open_goals, list_failing_steps
 from tests.golden import assert_golden
 from tests.paths import ROOT
 

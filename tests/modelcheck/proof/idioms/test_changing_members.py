@@ -11,7 +11,6 @@ from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.scheduler import Strategy
 from oneleader.modelcheck.proof import induction
-from oneleader.modelcheck.proof.explain.as_text import describe_proof
 from oneleader.modelcheck.proof.explain.write_certificate import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.prove import prove
 from oneleader.modelcheck.proof.search.attempts import Attempts, ProofOptions, make_proof, make_setting
@@ -24,6 +23,7 @@ from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT, z3_answers
 from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProblem, SizeProof
+from oneleader.modelcheck.render.proof.as_text import describe_proof
 from oneleader.spec.builtin import list_builtin_specs
 from tests.modelcheck.proof.controls_support import (
     assert_invariant_refuted,

@@ -9,12 +9,12 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.trusted.scope import format_size
 from oneleader.modelcheck.proof.trusted.solvers import z3_answer
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source

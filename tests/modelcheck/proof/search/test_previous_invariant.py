@@ -7,8 +7,8 @@ import multiprocessing
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.base import earlier_runs
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.base.store import earlier_runs
 from oneleader.modelcheck.proof import induction
 from oneleader.modelcheck.proof.explain import refutation
 from oneleader.modelcheck.proof.search import own_clauses

@@ -5,12 +5,12 @@ from dataclasses import replace
 import pytest
 
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.explain.as_text import describe_proof
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.search.recovery.extend import add_recovery
 from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK, holds_on_any_network
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
+from oneleader.modelcheck.render.proof.as_text import describe_proof
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check

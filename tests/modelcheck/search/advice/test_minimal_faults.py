@@ -2,9 +2,9 @@ from itertools import combinations
 
 import pytest
 
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.advice.minimal_faults import find_minimal_faults, summarize_causes
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.overrides import check_from, parse_faults, parse_network

@@ -5,12 +5,12 @@ from dataclasses import replace
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.evidence.outcome import Status
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.options import Options, Sampling
 from oneleader.modelcheck.search.random_runs import sampling_turns
 from oneleader.modelcheck.search.random_runs.sampling_turns import sample_in_turns
 from oneleader.modelcheck.search.safety import sampling
-from oneleader.modelcheck.search.verdict import Answer
 from tests.compiler import needs_compiler
 
 pytestmark = [needs_compiler, pytest.mark.slow, pytest.mark.usefixtures("quickly_compiled")]

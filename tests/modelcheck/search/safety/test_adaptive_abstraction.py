@@ -7,13 +7,13 @@ from dataclasses import replace
 import pytest
 
 from oneleader.modelcheck.analysis.abstraction import SLICED, UNTIMED, find_abstraction
-from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.evidence.outcome import Status
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.safety import adaptive_abstraction
 from oneleader.modelcheck.search.safety.searcher import SearchResult
 from oneleader.modelcheck.search.schedule.checks import Options, explore
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from tests.compiler import needs_compiler

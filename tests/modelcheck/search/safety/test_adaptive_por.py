@@ -7,14 +7,15 @@ from dataclasses import replace
 import pytest
 
 from oneleader.modelcheck.analysis.reductions import ALL, PARTIAL_ORDER, SYMMETRY
-from oneleader.modelcheck.base.outcome import Limits, Progress, Status
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.outcome import Limits, Progress, Status
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.native.bindings.engine import NativeSearch
 from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.search.safety.adaptive_por import ABANDONED_REMARK
 from oneleader.modelcheck.search.safety.searcher import Searcher
 from oneleader.modelcheck.search.schedule.checks import Options, explore
-from oneleader.modelcheck.search.verdict import Answer, Result
+from oneleader.modelcheck.search.verdict import Result
 from oneleader.modelcheck.traces.trace import is_behaviour
 from tests.compiler import needs_compiler
 from tests.modelcheck.native import models

@@ -6,7 +6,7 @@ import pytest
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.analysis.reductions import ALL
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.safety.engines import EngineUnavailableError
 from oneleader.modelcheck.search.schedule.checks import Options, run_check

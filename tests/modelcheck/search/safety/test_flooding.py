@@ -12,8 +12,8 @@ from oneleader.api import checking
 from oneleader.cli.checking import check as command
 from oneleader.modelcheck.analysis.flooding import can_flood
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.outcome import Status
 from oneleader.modelcheck.native.partial_order import flooded
 from oneleader.modelcheck.render.verdict_schema import VerdictFile
 from oneleader.modelcheck.search.options import CHECK_ENGINE

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.safety.memoizing_engine import MemoizingSearch, can_memoize
 from oneleader.modelcheck.search.safety.python_engine import PythonSearch

@@ -4,12 +4,13 @@ from dataclasses import replace
 
 import pytest
 
-from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.evidence.outcome import Status
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.native.bindings import engine, random_walk
 from oneleader.modelcheck.search.options import EngineOptions, Sampling
 from oneleader.modelcheck.search.safety import engines
 from oneleader.modelcheck.search.schedule.checks import Options, explore
-from oneleader.modelcheck.search.verdict import Answer, Result
+from oneleader.modelcheck.search.verdict import Result
 from oneleader.modelcheck.semantics.properties import list_checked_properties
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
 from oneleader.modelcheck.traces.shrink import Shrinker, shrink_trace

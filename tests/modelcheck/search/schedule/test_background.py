@@ -8,8 +8,8 @@ from dataclasses import replace
 
 import pytest
 
-from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.background import BackgroundExplorer

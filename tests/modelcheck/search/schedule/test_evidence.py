@@ -5,8 +5,9 @@ from dataclasses import replace
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.evidence.outcome import Status
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.results import Reason, RecoversResult
 from oneleader.modelcheck.search.combine import build_verdict
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
@@ -20,7 +21,7 @@ from oneleader.modelcheck.search.schedule.evidence import (
     answers,
 )
 from oneleader.modelcheck.search.schedule.record import Record
-from oneleader.modelcheck.search.verdict import Answer, Result
+from oneleader.modelcheck.search.verdict import Result
 from oneleader.spec.protocol import Fault, FaultKind
 
 SPEC = """protocol dial

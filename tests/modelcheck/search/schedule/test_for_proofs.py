@@ -7,10 +7,11 @@ from dataclasses import replace
 import pytest
 
 from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.answers import report_unstarted
 from oneleader.modelcheck.search.combine import combine_answers
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
-from oneleader.modelcheck.search.verdict import Answer, Verdict
+from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 

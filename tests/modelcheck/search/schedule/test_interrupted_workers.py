@@ -7,10 +7,10 @@ from concurrent.futures import wait
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions, Options
 from oneleader.modelcheck.search.schedule import background, plan, runner
 from oneleader.modelcheck.search.schedule.tasks import Request, Round
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.traces.shrink import Shrinker
 from tests.compiler import needs_compiler
 

@@ -2,13 +2,13 @@
 
 from dataclasses import replace
 
-from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.checkpoint.result_cache import open_result_cache
+from oneleader.modelcheck.base.store.result_cache import open_result_cache
+from oneleader.modelcheck.evidence.outcome import Limits
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
 from oneleader.modelcheck.search.schedule.stages import safety as safety_stages
-from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 

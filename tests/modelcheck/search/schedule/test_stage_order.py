@@ -14,6 +14,7 @@ from oneleader.api import checking
 from oneleader.cli.output.stages import format_stages
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.checked_models import prove_models
 from oneleader.modelcheck.search.options import CHECK_ENGINE
 from oneleader.modelcheck.search.schedule import runner
@@ -23,7 +24,6 @@ from oneleader.modelcheck.search.schedule.plan import CHEAPEST_FIRST, REFUTATION
 from oneleader.modelcheck.search.schedule.runner import Runner
 from oneleader.modelcheck.search.schedule.stages import walks
 from oneleader.modelcheck.search.schedule.tasks import Request, Round
-from oneleader.modelcheck.search.verdict import Answer
 from tests.compiler import needs_compiler
 from tests.golden import assert_golden
 from tests.paths import ROOT

@@ -5,7 +5,7 @@ from itertools import count
 import pytest
 
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.checkpoint.result_cache import open_result_cache
+from oneleader.modelcheck.base.store.result_cache import open_result_cache
 from oneleader.modelcheck.proof.invariants.common import backward_search
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.spec.source import Source

@@ -6,8 +6,8 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.native.bindings.random_walk import branch_from, compile_walker, walk
 from oneleader.modelcheck.native.states.packing import unpack
 from oneleader.modelcheck.proof.invariants.data.columns import NumberUses

@@ -6,8 +6,8 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.outcome import Status
 from oneleader.modelcheck.native.bindings import random_walk
 from oneleader.modelcheck.proof import induction
 from oneleader.modelcheck.proof.data_proofs import prove_data_properties

@@ -8,12 +8,12 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.proof.explain.as_text import summarize_proof
 from oneleader.modelcheck.proof.search.recovery.bounded import _list_results, prove_recovers
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.recovery.queries import write_queries
 from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof, Round, Strategy
+from oneleader.modelcheck.render.proof.as_text import summarize_proof
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.schedule.checks import Options
 from tests.compiler import needs_compiler

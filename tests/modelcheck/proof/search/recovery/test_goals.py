@@ -7,8 +7,8 @@ import pytest
 
 from oneleader import api
 from oneleader.addons.mutate.mutants import generate_mutants
-from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.searches.recovers import check_recovers
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.search.recovery.bounded import _list_results, prove_recovers

@@ -5,8 +5,8 @@ from contextlib import nullcontext
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.proof.explain.recovery_summary import list_recovery_claims
 from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT
+from oneleader.modelcheck.render.proof.recovery_summary import list_recovery_claims
 from tests.modelcheck.proof.controls_support import expect_refutation
 
 pytestmark = pytest.mark.slow

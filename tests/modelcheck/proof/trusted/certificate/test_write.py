@@ -13,9 +13,6 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.proof.explain.as_text import describe_proof
-from oneleader.modelcheck.proof.explain.recheck_text import FOR_OTHER_SPEC, NOTHING_CHECKED, describe_recheck
-from oneleader.modelcheck.proof.explain.wording import PARTITIONS
 from oneleader.modelcheck.proof.explain.write_certificate import save_certificate
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.trusted.certificate.consistency import is_about, verify_file_hashes
@@ -25,6 +22,9 @@ from oneleader.modelcheck.proof.trusted.certificate.manifest import InvalidCerti
 from oneleader.modelcheck.proof.trusted.certificate.recheck import recheck
 from oneleader.modelcheck.proof.trusted.certificate.verify_size import Cvc5Options
 from oneleader.modelcheck.proof.trusted.clauses import INFERRED_HEADING
+from oneleader.modelcheck.render.proof.as_text import describe_proof
+from oneleader.modelcheck.render.proof.recheck_text import FOR_OTHER_SPEC, NOTHING_CHECKED, describe_recheck
+from oneleader.modelcheck.render.proof.wording import PARTITIONS
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.outputs import kinds
 from oneleader.outputs.seal import add_seal

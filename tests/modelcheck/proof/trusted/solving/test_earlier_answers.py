@@ -5,7 +5,7 @@ from contextlib import suppress
 
 import pytest
 
-from oneleader.modelcheck.base import earlier_runs
+from oneleader.modelcheck.base.store import earlier_runs
 from oneleader.modelcheck.proof.trusted import solvers
 from oneleader.modelcheck.proof.trusted.earlier_answers import recall_or_solve
 

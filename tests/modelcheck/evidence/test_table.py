@@ -3,9 +3,8 @@
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.evidence.table import Answer, Cell, Mark, Table, join_cases, merge_tables
 from oneleader.modelcheck.render.verdict_table import format_differences
-from oneleader.modelcheck.search.table import Cell, Mark, Table, join_cases, merge_tables
-from oneleader.modelcheck.search.verdict import Answer
 
 SPEC = api.parse("protocol p\nprocess node:\n    x: bool = false\nsafety s: not x\nrecovers r: not x\n")
 THREE, FIVE, ANY = (3,), (5,), (None,)

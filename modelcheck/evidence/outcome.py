@@ -8,7 +8,7 @@ from enum import Enum
 from typing import Any, Protocol
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
-from oneleader.modelcheck.checkpoint.serialization import TRANSIENT
+from oneleader.modelcheck.base.store.serialization import TRANSIENT
 from oneleader.modelcheck.semantics.properties import CheckedProperty
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.immutable import immutable

@@ -19,7 +19,7 @@ from io import FileIO
 from pathlib import Path
 from threading import Lock
 
-from oneleader.modelcheck.checkpoint.serialization import digest, read, serialize
+from oneleader.modelcheck.base.store.serialization import digest, read, serialize
 
 CHECKPOINT_INTERVAL_SECONDS = 60.0
 """The interval between syncs of the file, and between checkpoints of long-running work."""

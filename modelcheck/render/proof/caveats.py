@@ -7,15 +7,9 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import assert_never
 
+from oneleader.modelcheck.base.words import join_words
 from oneleader.modelcheck.proof.explain.counterexamples import ProofFailure
-from oneleader.modelcheck.proof.explain.wording import (
-    NEEDS_CHECK,
-    PARTITIONS,
-    describe_restriction,
-    join_sizes,
-    list_claim_names,
-    name_counters,
-)
+from oneleader.modelcheck.proof.trusted.certificate.phrases import describe_network
 from oneleader.modelcheck.proof.trusted.networks import covers_unlisted_partitions, includes_own_network
 from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS, find_unsupported, split_goal
 from oneleader.modelcheck.proof.trusted.result import Proof, RecoveryGap
@@ -29,9 +23,15 @@ from oneleader.modelcheck.render.environment import (
 )
 from oneleader.modelcheck.render.facts import Fact
 from oneleader.modelcheck.render.labels import describe_property, list_property_names, summarize_properties
-from oneleader.modelcheck.render.layout import join_words
 from oneleader.modelcheck.render.overlap import OverlapWarning, find_unguarded_leader, warn_of_overlap
-from oneleader.modelcheck.render.report import describe_network
+from oneleader.modelcheck.render.proof.wording import (
+    NEEDS_CHECK,
+    PARTITIONS,
+    describe_restriction,
+    join_sizes,
+    list_claim_names,
+    name_counters,
+)
 from oneleader.modelcheck.replay.event_models import DEFAULT_BOUND, list_initial_numbers
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import Options

@@ -11,7 +11,6 @@ from dataclasses import replace
 from enum import Enum
 from functools import cached_property
 
-from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import LIVENESS_KINDS, Protocol
@@ -21,6 +20,16 @@ Size = tuple[int | None, ...]
 
 NO_DEAD_CODE = "no_dead_code"
 """The row for a handler or a branch that never runs. It is in a table only if it is violated."""
+
+
+class Answer(Enum):
+    VIOLATED = "violated"
+    HOLDS = "holds within bounds"
+    UNKNOWN = "unknown"
+
+
+EXIT_STATUS = {Answer.HOLDS: 0, Answer.VIOLATED: 1, Answer.UNKNOWN: 3}
+BAD_INPUT = 2
 
 
 class Mark(Enum):

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 
+from oneleader.modelcheck.base.words import join_words
 from oneleader.modelcheck.proof.explain.counterexamples import InvariantGap
-from oneleader.modelcheck.proof.explain.wording import describe_restriction, join_sizes
 from oneleader.modelcheck.proof.trusted.encode.obligations import IMPLIED_PREFIX, ObligationFile
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.scope import describe_sizes
 from oneleader.modelcheck.proof.trusted.solvers import UNDECIDED, UNSAT
-from oneleader.modelcheck.render.layout import join_words
+from oneleader.modelcheck.render.proof.wording import describe_restriction, join_sizes
 from oneleader.modelcheck.semantics.properties import FAILURE
 
 START, IMPLICATION = "initial", ""

@@ -5,13 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from functools import partial
 
-from oneleader.modelcheck.proof.explain.wording import (
-    NEEDS_CHECK,
-    PARTITIONS,
-    describe_guarantees,
-    join_sizes,
-    list_recovery,
-)
+from oneleader.modelcheck.base.words import COLUMNS, count, format_section
 from oneleader.modelcheck.proof.trusted.answers import HOLDS, NOT_CONFIRMED, WRONG
 from oneleader.modelcheck.proof.trusted.certificate.recheck import CertificateVerdict, CertifiedClaims, recheck_answer
 from oneleader.modelcheck.proof.trusted.encoding_check.skips import describe_skips
@@ -19,7 +13,13 @@ from oneleader.modelcheck.render.labels import (
     describe_property,
     name_property,
 )
-from oneleader.modelcheck.render.layout import COLUMNS, count, format_section
+from oneleader.modelcheck.render.proof.wording import (
+    NEEDS_CHECK,
+    PARTITIONS,
+    describe_guarantees,
+    join_sizes,
+    list_recovery,
+)
 from oneleader.spec.formatting.render import sanitize_line
 from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind
 

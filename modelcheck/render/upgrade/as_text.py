@@ -5,16 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import assert_never
 
+from oneleader.modelcheck.base.words import join_words
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.needs import Need, describe_needs
 from oneleader.modelcheck.liveness.results import LivenessResult
+from oneleader.modelcheck.proof.trusted.certificate.phrases import describe_network
 from oneleader.modelcheck.render.columns import merge_sizes
 from oneleader.modelcheck.render.environment import state_faults
 from oneleader.modelcheck.render.facts import Fact
 from oneleader.modelcheck.render.labels import name_property
-from oneleader.modelcheck.render.layout import join_words
-from oneleader.modelcheck.render.report import describe_bounds, describe_network
-from oneleader.modelcheck.search.models import describe_sizes
-from oneleader.modelcheck.search.verdict import Answer, Exploration, collect_needs
+from oneleader.modelcheck.search.models import describe_bounds, describe_sizes
+from oneleader.modelcheck.search.verdict import Exploration, collect_needs
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN
 from oneleader.modelcheck.traces.trace import Trace

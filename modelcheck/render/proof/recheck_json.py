@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Literal
 
-from oneleader.modelcheck.proof.explain.json_parts import GuaranteePart, RecoveryPart, build_guarantee_parts
 from oneleader.modelcheck.proof.trusted.answers import EXIT_STATUS, HOLDS, NOT_CONFIRMED, WRONG
 from oneleader.modelcheck.proof.trusted.certificate.recheck import CertificateVerdict, recheck_answer
 from oneleader.modelcheck.proof.trusted.scope import format_size
@@ -20,6 +19,7 @@ from oneleader.modelcheck.render.json_parts import (
     to_builtins,
     with_description,
 )
+from oneleader.modelcheck.render.proof.json_parts import GuaranteePart, RecoveryPart, build_guarantee_parts
 from oneleader.spec.protocol import Protocol
 
 

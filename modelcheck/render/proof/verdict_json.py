@@ -7,11 +7,12 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
+from oneleader.modelcheck.evidence.table import Table
 from oneleader.modelcheck.liveness.results import TimelyResult
-from oneleader.modelcheck.proof.explain.json_parts import GuaranteePart, RecoveryPart, build_guarantee_parts
-from oneleader.modelcheck.proof.explain.proof_table import ANSWERS
+from oneleader.modelcheck.proof.explain.facts import ANSWERS
 from oneleader.modelcheck.proof.trusted.answers import PROVED, UNKNOWN, VIOLATED
 from oneleader.modelcheck.proof.trusted.certificate.layout import without_to_json
+from oneleader.modelcheck.proof.trusted.certificate.phrases import time_to_json
 from oneleader.modelcheck.proof.trusted.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.trusted.scope import format_size
 from oneleader.modelcheck.render.conditions import describe_timely_failures
@@ -37,10 +38,9 @@ from oneleader.modelcheck.render.json_parts import (
     to_builtins,
     with_description,
 )
-from oneleader.modelcheck.render.report import time_to_json
+from oneleader.modelcheck.render.proof.json_parts import GuaranteePart, RecoveryPart, build_guarantee_parts
 from oneleader.modelcheck.render.table_json import RowPart, convert_table
 from oneleader.modelcheck.replay.trace_writer import trace_to_json
-from oneleader.modelcheck.search.table import Table
 from oneleader.modelcheck.search.verdict import collect_needs
 from oneleader.modelcheck.traces.trace import Trace
 

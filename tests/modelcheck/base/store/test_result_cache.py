@@ -7,8 +7,8 @@ from io import FileIO
 import pytest
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN
-from oneleader.modelcheck.checkpoint import result_cache
-from oneleader.modelcheck.checkpoint.result_cache import (
+from oneleader.modelcheck.base.store import result_cache
+from oneleader.modelcheck.base.store.result_cache import (
     NO_CACHE,
     CacheEntry,
     CacheInUseError,

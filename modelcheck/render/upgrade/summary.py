@@ -5,13 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import chain
 
+from oneleader.modelcheck.base.words import format_section, join_words
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.render.columns import Column, describe_columns
 from oneleader.modelcheck.render.facts import Fact, Summary, format_briefly
-from oneleader.modelcheck.render.layout import format_section, join_words
-from oneleader.modelcheck.render.report import describe_bounds
-from oneleader.modelcheck.search.models import describe_sizes
-from oneleader.modelcheck.search.verdict import Answer, Exploration, collect_needs
-from oneleader.modelcheck.upgrades.as_text import (
+from oneleader.modelcheck.render.upgrade.as_text import (
     describe_election,
     describe_proof_attempt,
     describe_safety,
@@ -24,6 +22,8 @@ from oneleader.modelcheck.upgrades.as_text import (
     list_warnings,
     state_answer,
 )
+from oneleader.modelcheck.search.models import describe_bounds, describe_sizes
+from oneleader.modelcheck.search.verdict import Exploration, collect_needs
 from oneleader.modelcheck.upgrades.check import Upgrade
 
 

@@ -6,6 +6,7 @@ from typing import Annotated, Any, Literal
 
 from msgspec import UNSET, UnsetType
 
+from oneleader.modelcheck.evidence.table import EXIT_STATUS, Answer
 from oneleader.modelcheck.render.json_parts import (
     NeedPart,
     NotDecided,
@@ -19,7 +20,6 @@ from oneleader.modelcheck.render.json_parts import (
     with_schema,
 )
 from oneleader.modelcheck.render.verdict_json import verdict_to_json
-from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, get_violated_property
 from oneleader.modelcheck.upgrades.proof import ProofAttempt

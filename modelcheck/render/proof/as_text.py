@@ -7,28 +7,12 @@ from dataclasses import replace
 from functools import partial
 
 from oneleader.modelcheck.analysis.number_bounds import list_inferred_bounds
-from oneleader.modelcheck.proof.explain.caveats import (
-    list_assumptions,
-    list_gaps,
-    list_unassumed_faults,
-    summarize_proof_faults,
-    warn_of_unproved_exclusion,
-)
+from oneleader.modelcheck.base.words import COLUMNS, count, format_heading, format_section, format_table
+from oneleader.modelcheck.evidence.table import Table
 from oneleader.modelcheck.proof.explain.counterexamples import ProofFailure, Suggestion
 from oneleader.modelcheck.proof.explain.findings import Announcement, list_proved_names
 from oneleader.modelcheck.proof.explain.lease_advice import describe_lease_templates, iter_clock_advice, lacks_invariant
-from oneleader.modelcheck.proof.explain.open_goals import describe_gap, describe_open_goals, list_failing_steps
-from oneleader.modelcheck.proof.explain.recovery_summary import list_recovery_claims
 from oneleader.modelcheck.proof.explain.undecided_goals import iter_rewriting_advice
-from oneleader.modelcheck.proof.explain.wording import (
-    describe_guarantees,
-    describe_restriction,
-    join_sizes,
-    list_claim_names,
-    list_guarantee_claims,
-    list_recovery,
-    name_counters,
-)
 from oneleader.modelcheck.proof.invariants.common.inferred_clauses import LEARNED_ROLE, count_learned
 from oneleader.modelcheck.proof.invariants.counters.obstacles import find_obstacle
 from oneleader.modelcheck.proof.search.attempts import NOT_FINISHED, has_only_fixed_sizes
@@ -52,12 +36,28 @@ from oneleader.modelcheck.render.labels import (
     list_property_names,
     summarize_properties,
 )
-from oneleader.modelcheck.render.layout import COLUMNS, count, format_heading, format_section, format_table
 from oneleader.modelcheck.render.overlap import format_warnings
+from oneleader.modelcheck.render.proof.caveats import (
+    list_assumptions,
+    list_gaps,
+    list_unassumed_faults,
+    summarize_proof_faults,
+    warn_of_unproved_exclusion,
+)
+from oneleader.modelcheck.render.proof.open_goals import describe_gap, describe_open_goals, list_failing_steps
+from oneleader.modelcheck.render.proof.recovery_summary import list_recovery_claims
+from oneleader.modelcheck.render.proof.wording import (
+    describe_guarantees,
+    describe_restriction,
+    join_sizes,
+    list_claim_names,
+    list_guarantee_claims,
+    list_recovery,
+    name_counters,
+)
 from oneleader.modelcheck.render.stale_messages import warn_of_stale_message
 from oneleader.modelcheck.render.verdict_table import format_differences
 from oneleader.modelcheck.render.violation import format_violation
-from oneleader.modelcheck.search.table import Table
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.analysis.time_assumptions import suggest_smaller_tick, warn_of_unused_timing
 from oneleader.spec.protocol import Compare, Everyone, Protocol, Row, Size

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Annotated, Any, Literal, assert_never
 
 from oneleader.modelcheck.proof.bmc.search import BmcResult, BmcStatus
+from oneleader.modelcheck.proof.trusted.certificate.phrases import describe_network, time_to_json
 from oneleader.modelcheck.render.json_parts import (
     Count,
     FaultPart,
@@ -27,7 +28,7 @@ from oneleader.modelcheck.render.json_parts import (
     with_description,
 )
 from oneleader.modelcheck.render.labels import list_property_names
-from oneleader.modelcheck.render.report import describe_model_faults, describe_network, time_to_json
+from oneleader.modelcheck.render.report import describe_model_faults
 from oneleader.modelcheck.replay.trace_writer import trace_to_json
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.semantics.model import Model

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from oneleader.modelcheck.render.conditions import collect_conditions
-from oneleader.modelcheck.render.report import describe_bounds
+from oneleader.modelcheck.evidence.table import NO_DEAD_CODE, Answer, Cell, Mark, Table, join_cases, merge_tables
 from oneleader.modelcheck.search.answers import report_unstarted
 from oneleader.modelcheck.search.combine import REACHABLE
-from oneleader.modelcheck.search.models import describe_fixed_constants, describe_sizes
-from oneleader.modelcheck.search.table import NO_DEAD_CODE, Cell, Mark, Table, join_cases, merge_tables
-from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict
+from oneleader.modelcheck.search.conditions import collect_conditions
+from oneleader.modelcheck.search.models import describe_bounds, describe_fixed_constants, describe_sizes
+from oneleader.modelcheck.search.verdict import Exploration, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import FAILURE, list_checked_properties
 from oneleader.modelcheck.traces.trace import Trace

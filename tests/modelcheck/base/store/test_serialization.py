@@ -6,8 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from oneleader.modelcheck.base.outcome import Limits, Status
-from oneleader.modelcheck.checkpoint.serialization import digest, read, serialize
+from oneleader.modelcheck.base.store.serialization import digest, read, serialize
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.typecheck import load

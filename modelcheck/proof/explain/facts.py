@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from oneleader.modelcheck.evidence.table import Answer, Cell, Mark, Table, merge_tables
 from oneleader.modelcheck.liveness.models.needs import describe_needs
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.proof.explain.counterexamples import ProofFailure
@@ -15,9 +16,8 @@ from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS,
 from oneleader.modelcheck.proof.trusted.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.trusted.scope import expand_size
 from oneleader.modelcheck.proof.trusted.statements import extract_claim_names, format_fault_kinds
-from oneleader.modelcheck.render.check_table import tabulate_checks
-from oneleader.modelcheck.search.table import Cell, Mark, Table, merge_tables
-from oneleader.modelcheck.search.verdict import Answer, Verdict, collect_needs
+from oneleader.modelcheck.search.facts import tabulate_checks
+from oneleader.modelcheck.search.verdict import Verdict, collect_needs
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.protocol import Protocol
 

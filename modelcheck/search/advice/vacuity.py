@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from oneleader.modelcheck.base.outcome import bound_omission_probability
-from oneleader.modelcheck.render.layout import join_words
+from oneleader.modelcheck.base.words import join_words
+from oneleader.modelcheck.evidence.outcome import bound_omission_probability
 from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.spec.protocol import PropertyKind
 

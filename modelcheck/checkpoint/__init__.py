@@ -1,1 +1,0 @@
-"""Checkpointing of completed work, so that an interrupted command can be resumed."""

@@ -1,0 +1,1 @@
+"""Format the result of `upgrade`."""
