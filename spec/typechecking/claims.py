@@ -24,7 +24,7 @@ from oneleader.spec.typechecking.narrowing import find_narrowed_options, reject_
 from oneleader.spec.typechecking.order import encode_pair
 from oneleader.spec.typechecking.requirements import Requirement, derive_requirement
 from oneleader.spec.typechecking.settings import resolve_fault
-from oneleader.spec.typechecking.type_rules import expect_order
+from oneleader.spec.typechecking.type_rules import expect_order, is_natural
 from oneleader.spec.types import NatType, OptionType, ProcessType, SetType, is_number
 
 
@@ -109,10 +109,11 @@ def _check_token(tree: syntax.Expression, context: Context, names: Names) -> ir.
     pair = split_pair(tree, context, names)
     if pair is None:
         token = check_expression(tree, context, names)
-        if not isinstance(token.type, NatType):
+        if not is_natural(token):
             help = "a fencing token is a number that increases with each new leader"
             help = "a fencing token cannot be negative" if is_number(token.type) else help
-            raise names.report("E0304", f"the token has type `{token.type}`", span, "expected `nat`", help)
+            label = "expected `nat`, or a range without negative numbers"
+            raise names.report("E0304", f"the token has type `{token.type}`", span, label, help)
         return token
     number, process = (check_expression(component, context, names) for component in pair)
     if not (isinstance(number.type, NatType) and isinstance(process.type, ProcessType)):

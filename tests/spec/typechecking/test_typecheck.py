@@ -427,3 +427,11 @@ def test_duplicate_start_handler_error_suggests_merging() -> None:
         "move these statements into the first `on start`, which cannot have a guard",
     )
     protocol("on start:\n    term := 1\n    reset patience\n")
+
+
+def test_token_may_be_a_range_without_negative_numbers():
+    text = "protocol p\nprocess node:\n    given rank: distinct int {}..3\nleader if true with token rank\n"
+    assert check(Source("p.elect", text.format(0)))[0].leader is not None
+    with pytest.raises(SpecError) as refused:
+        check(Source("p.elect", text.format(-1)))
+    assert [problem.code for problem in refused.value.diagnostics] == ["E0304"]
