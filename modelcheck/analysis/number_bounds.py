@@ -32,6 +32,7 @@ from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps, Instance
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.source import Source, Span
 from oneleader.spec.traversal import contains_node, find_nodes, inline_all_definitions, walk_with_callees
 from oneleader.spec.typechecking.size_limits import check_argument_counts
 from oneleader.spec.types import IntType, Type, find_numeric_type, is_nat
@@ -54,6 +55,16 @@ Floors = Mapping[tuple[str, str], int]
 Trace = list[tuple[ir.Statement, frozenset[str], frozenset[str]]]
 """The statements of a handler and its procedures in order, each with the bounded variables that may still be lowered
 before and after it."""
+
+
+class _MissingBoundsError(SpecError):
+    """Some numbers have no bound. The analysis can go on once each of the `places` has one."""
+
+    def __init__(
+        self, source: Source, diagnostics: tuple[Diagnostic, ...], places: tuple[tuple[str, str], ...] = ()
+    ) -> None:
+        super().__init__(source, diagnostics)
+        self.places = places
 
 
 @dataclass
@@ -105,7 +116,28 @@ def _infer_bounds(protocol: Protocol, _identity: int, sizes: tuple[int, ...], bo
         own = find_argument_thresholds(protocol, parameter)
         if own is not None and max(own.everywhere, default=0) > MAX_TRIED_THRESHOLD:
             thresholds[place] = own
-    return _build_caps(_infer_with_definitions(protocol, sizes, bounds, thresholds, {}))
+    problems: list[Diagnostic] = []
+    while True:
+        try:
+            ranges = _infer_with_definitions(protocol, sizes, bounds, thresholds, {})
+        except _MissingBoundsError as error:
+            # One missing bound hides those that depend on it, so the analysis goes on as if the check had it.
+            problems += error.diagnostics
+            stated = {(bound.kind, bound.variable) for bound in bounds}
+            if not (places := [place for place in error.places if place not in stated]):
+                break
+            bounds += tuple(_assume_bound(protocol, place) for place in places)
+        else:
+            if not problems:
+                return _build_caps(ranges)
+            break
+    raise SpecError(protocol.source, tuple(sorted(dict.fromkeys(problems), key=lambda problem: problem.span)))
+
+
+def _assume_bound(protocol: Protocol, place: tuple[str, str]) -> ir.Bound:
+    """Return a bound that lets a variable, or the parameter of an input, grow a little."""
+    starts = (variable.initial for variable in protocol.kind(place[0]).variables if variable.name == place[1])
+    return ir.Bound(*place, (next(starts, None) or 0) + 1)
 
 
 def _derive_ranges(caps: Caps, protocol: Protocol, sizes: tuple[int, ...], bounds: tuple[ir.Bound, ...]) -> _Ranges:
@@ -263,8 +295,7 @@ def _infer_ranges(
         for variable in kind.variables:
             if find_numeric_type(variable.type) is not None:
                 ranges.variables[kind.name, variable.name] = initial_interval(variable)
-    if unbounded := tuple(_bound_given_constants(ranges)):
-        raise SpecError(protocol.source, unbounded)
+    _bound_given_constants(ranges)
     rounds_left = MAX_ROUNDS + len(ranges.variables) + len(protocol.messages)
     traces = [(handler.kind, _trace_handler(handler, ranges)) for handler in protocol.handlers]
     parameters = find_nat_parameters(protocol)
@@ -280,7 +311,7 @@ def _infer_ranges(
             break
         rounds_left = rounds_left - 1 if ranges.largest < UNBOUNDED_THRESHOLD else 0
     if not rounds_left:
-        raise SpecError(protocol.source, tuple(_report_unbounded(ranges)))
+        raise _report_unbounded(ranges)
     return ranges
 
 
@@ -301,10 +332,14 @@ def _infer_input_cap(place: tuple[str, str], parameter: ir.Local, uses: Uses, ra
     code = tuple((handler.guard, handler.body) for handler in protocol.handlers)
     if place in ranges.floors or all(local.identity != parameter.identity for local in find_nodes(code, ir.Local)):
         return floor
-    name = uses.variables[0][1] if uses.variables else place[1]
-    problem = f"`{place[1]}` can be any number, and this check does not bound it"
-    hint = f"add a bound such as `{name} <= 2` to the check"
-    raise SpecError(protocol.source, (Diagnostic("E0501", problem, parameter.span, "a `nat` without a bound", hint),))
+    bounded = uses.variables[0] if uses.variables else place
+    problem = _ask_for_bound(f"`{place[1]}` can be any number", parameter.span, f"{bounded[1]} <= 2")
+    raise _MissingBoundsError(protocol.source, (problem,), (bounded,))
+
+
+def _ask_for_bound(reason: str, span: Span, example: str) -> Diagnostic:
+    hint = f"add a bound such as `{example}` to the check"
+    return Diagnostic("E0501", f"{reason}, and this check does not bound it", span, "a `nat` without a bound", hint)
 
 
 def _all_arguments(ranges: _Ranges) -> Iterator[tuple[tuple[str, int], Interval]]:
@@ -328,48 +363,40 @@ def _check_initial_values(protocol: Protocol, bounds: tuple[ir.Bound, ...]) -> I
             )
 
 
-def _bound_given_constants(ranges: _Ranges) -> Iterator[Diagnostic]:
-    """Give each `given` `nat` the full range up to its bound, and yield a diagnostic for each that has no bound."""
+def _bound_given_constants(ranges: _Ranges) -> None:
+    """Give each `given` `nat` the full range up to its bound. Raise `SpecError` if some have no bound."""
+    missing = {}
     for kind in ranges.protocol.kinds:
         for variable in kind.variables:
-            place = (kind.name, variable.name)
+            place, name = (kind.name, variable.name), variable.name
             if variable.given is None or not is_nat(variable.type):
                 continue
             if place in ranges.limits:
                 ranges.variables[place] = (0, ranges.limits[place])
             else:
-                yield Diagnostic(
-                    "E0501",
-                    f"`{variable.name}` can be any number, and this check does not bound it",
-                    variable.span,
-                    "a `nat` without a bound",
-                    f"add a bound such as `{variable.name} <= 3` to the check",
-                )
+                missing[place] = _ask_for_bound(f"`{name}` can be any number", variable.span, f"{name} <= 3")
+    if missing:
+        raise _MissingBoundsError(ranges.protocol.source, tuple(missing.values()), tuple(missing))
 
 
-def _report_unbounded(ranges: _Ranges) -> Iterator[Diagnostic]:
-    named = False
-    for kind in ranges.protocol.kinds:
-        for variable in kind.variables:
-            if (kind.name, variable.name) in ranges.grown:
-                named = True
-                yield Diagnostic(
-                    "E0501",
-                    f"`{variable.name}` can grow without limit, and this check does not bound it",
-                    variable.span,
-                    "a `nat` without a bound",
-                    f"add a bound such as `{variable.name} <= 3` to the check",
-                )
-    if not named:
-        for (_, name), parameter in find_nat_parameters(ranges.protocol).items():
-            if parameter.identity in ranges.grown:
-                named = True
-                problem = f"`{name}` can be any number, and this check does not bound it"
-                hint = f"add a bound such as `{name} <= 2` to the check"
-                yield Diagnostic("E0501", problem, parameter.span, "a `nat` without a bound", hint)
-    if not named:
-        for message in ranges.protocol.messages:
-            yield Diagnostic("E0501", f"an argument of `{message.name}` can grow without limit", message.span, "here")
+def _report_unbounded(ranges: _Ranges) -> _MissingBoundsError:
+    """Return the error for the variables that still grow, or else for such parameters, or else for all messages."""
+    protocol = ranges.protocol
+    missing = {
+        (kind.name, item.name): _ask_for_bound(f"`{item.name}` can grow without limit", item.span, f"{item.name} <= 3")
+        for kind in protocol.kinds
+        for item in kind.variables
+        if (kind.name, item.name) in ranges.grown
+    } or {
+        (kind, name): _ask_for_bound(f"`{name}` can be any number", parameter.span, f"{name} <= 2")
+        for (kind, name), parameter in find_nat_parameters(protocol).items()
+        if parameter.identity in ranges.grown
+    }
+    problems = tuple(missing.values()) or tuple(
+        Diagnostic("E0501", f"an argument of `{message.name}` can grow without limit", message.span, "here")
+        for message in protocol.messages
+    )
+    return _MissingBoundsError(protocol.source, problems, tuple(missing))
 
 
 def _widen_once(ranges: _Ranges) -> None:
