@@ -13,6 +13,7 @@ import time
 from collections.abc import Callable, Collection, Hashable, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from oneleader.modelcheck.base.cores import count_default_jobs
@@ -28,6 +29,10 @@ if TYPE_CHECKING:
 
 POLL_INTERVAL_SECONDS = 0.02
 """How often blocking work checks whether its run has stopped."""
+
+
+ORIGIN_VARIABLE = "ONELEADER_ORIGIN"
+"""The environment variable with which the language server tells `check` the file of an editor's text."""
 
 
 class OutOfTimeError(Exception):
@@ -84,6 +89,14 @@ class StageRun:
 
 
 @immutable
+class Origin:
+    """The file of which a spec with this text is a version, although the spec has another name."""
+
+    file: Path
+    text: str
+
+
+@immutable
 class RunContext:
     """The resources of a run. By default it has all cores and no deadline, and it neither reports nor saves anything.
 
@@ -105,6 +118,7 @@ class RunContext:
         keep: Receives a topic and the latest result about it, which a command prints if it is interrupted.
         reports_methods: Whether `report` also receives the steps by which a goal is pursued.
         report_goal: Receives the goals while `report` is silenced for those steps.
+        origin: The file whose known runs apply, if the command works on a copy or under a shorter name.
     """
 
     deadline: float = math.inf
@@ -123,6 +137,7 @@ class RunContext:
     keep: Callable[[str, str], None] = lambda _topic, _result: None
     reports_methods: bool = True
     report_goal: Callable[[str], None] | None = None
+    origin: Origin | None = None
 
     def __reduce__(self) -> tuple[Callable[[float, str], RunContext], tuple[float, str]]:
         """Send only the limits to another process. The deadline becomes a duration, because clocks differ."""

@@ -1,6 +1,6 @@
 """Run named strategies in order until one of them has a result.
 
-The tables of strategies are in `modelcheck.proof`. For the many questions of a check, see `search.schedule`.
+The tables of strategies are in `decide` and `proof`. For the many questions of a check, see `search.schedule`.
 """
 
 from __future__ import annotations
@@ -9,6 +9,7 @@ import math
 import os
 import time
 from collections.abc import Callable, Iterable
+from dataclasses import replace
 from enum import Enum, auto
 
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext, StageRun
@@ -29,7 +30,7 @@ class Strategy[TaskT, ResultT]:
     """One way to decide a task.
 
     Attributes:
-        name: What the strategy tries. It is reported as progress when the attempt starts.
+        name: What the strategy tries. It is reported as progress when the attempt starts, unless it is empty.
         attempt: Returns the result, or the reason why there is none. It may raise OutOfTimeError instead.
         applies: Returns whether the strategy is worth trying now.
         deadline: Returns the value of `time.monotonic()` at which the attempt is abandoned or not started.
@@ -61,8 +62,9 @@ def run_strategies[TaskT, ResultT](
             reason = Reason.OUT_OF_TIME
             continue
         own = run.pursue(strategy.goal) if strategy.goal and not run.reports_methods else run
-        own.report(strategy.name)
-        log = time_stage(strategy.name, "", run)
+        if strategy.name:
+            own.report(strategy.name)
+        log = time_stage(strategy.name, "", run if strategy.name else replace(run, on_stage=None))
         try:
             outcome = strategy.attempt(task, own.until(deadline).within_cpu(budget))
         except OutOfTimeError:

@@ -1,22 +1,20 @@
 """Define the table of properties against cluster sizes, from which every command takes its verdict.
 
-Each method fills a table of its own: the model checker in `render.check_table`, and the prover in
-`proof.explain.proof_table`. `merge_tables` combines them. No command has another rule for judging evidence.
+Only the ledger fills it. No command has another rule for judging evidence, or for choosing its exit status.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from enum import Enum
 from functools import cached_property
 
+from oneleader.modelcheck.evidence.facts import Size
+from oneleader.modelcheck.evidence.scopes import MIN_RECOVERING_SIZE, includes_size
 from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import LIVENESS_KINDS, Protocol
-
-Size = tuple[int | None, ...]
-"""The number of processes of each type, or None for any number."""
 
 NO_DEAD_CODE = "no_dead_code"
 """The row for a handler or a branch that never runs. It is in a table only if it is violated."""
@@ -116,13 +114,6 @@ class Table:
         """Return the mark of a property, which is that of its weakest cell, or None if it has no cell."""
         return min((cell.mark for cell in self.get_row(name)), key=lambda mark: mark.rank, default=None)
 
-    def make_optional(self) -> Table:
-        """Return the same evidence for a command that fails for a violation, but need not decide these cells."""
-        return Table(self.protocol, tuple(replace(cell, required=Mark.UNKNOWN) for cell in self.cells))
-
-    def select_sizes(self, is_wanted: Callable[[Size], bool]) -> Table:
-        return replace(self, cells=tuple(cell for cell in self.cells if is_wanted(cell.size)))
-
     @cached_property
     def _by_place(self) -> dict[tuple[str, Size], Cell]:
         return {(cell.name, cell.size): cell for cell in self.cells}
@@ -147,17 +138,12 @@ def _infer_cells(protocol: Protocol, cells: Sequence[Cell]) -> Iterator[Cell]:
     liveness = {claim.name for claim in protocol.properties if claim.kind in LIVENESS_KINDS}
     sizes = dict.fromkeys(cell.size for cell in cells)
     for cell in cells:
-        smallest = 2 if cell.name in liveness else 1  # A recovery proof for any number leaves out a single process.
+        smallest = MIN_RECOVERING_SIZE if cell.name in liveness else 1
         for size in (size for size in sizes if size != cell.size):
-            if cell.mark is Mark.PROVED and _includes(cell.size, size, smallest):
+            if cell.mark is Mark.PROVED and includes_size(cell.size, size, smallest):
                 yield replace(cell, size=size, required=Mark.UNKNOWN)
-            elif cell.mark is Mark.VIOLATED and _includes(size, cell.size, 1):
+            elif cell.mark is Mark.VIOLATED and includes_size(size, cell.size):
                 yield replace(cell, size=size)
-
-
-def _includes(general: Size, fixed: Size, smallest: int) -> bool:
-    pairs = zip(general, fixed, strict=True)
-    return all(first == second or (first is None and (second or 0) >= smallest) for first, second in pairs)
 
 
 def _group(cells: Iterable[Cell]) -> Iterable[Sequence[Cell]]:

@@ -6,7 +6,7 @@
 - `explain` finds counterexamples and advice, and writes certificates.
 - `bmc` is the bounded model checker, which is a command of its own and also finds counterexamples for `explain`.
 
-The modules beside this file decide what is tried in which order; start with `prove`. They, and the strategies in
+The modules beside this file have the steps that `decide` orders; start with `prove`. They, and the strategies in
 `search` that they call, pair each result with a spec and its assumptions. `recheck` does not rely on that pairing,
 because it derives the obligations again from the claims of a certificate.
 

@@ -1,4 +1,4 @@
-"""Describe what a command needs from the prover. All commands call `prove_or_refute`, and differ only in this."""
+"""Describe what a command needs from the prover. All commands follow the same plan, and differ only in this."""
 
 from __future__ import annotations
 

@@ -1,32 +1,31 @@
-"""Hold what the prover has found out about a spec, and share it with later commands."""
+"""Hold what the prover has found out about a spec."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+import math
+from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.cpu_budget import CpuAllowance, CpuBudget
-from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.liveness.results import TimelyResult
-from oneleader.modelcheck.proof import established
 from oneleader.modelcheck.proof.explain.clause_check import ClauseResult
 from oneleader.modelcheck.proof.explain.counterexamples import (
     ProofFailure,
 )
 from oneleader.modelcheck.proof.explain.findings import Announcement, Findings
-from oneleader.modelcheck.proof.explain.saved_violations import save_violation
 from oneleader.modelcheck.proof.handover import Handover
 from oneleader.modelcheck.proof.purpose import Purpose
 from oneleader.modelcheck.proof.search.attempts import (
     ProofOptions,
+    count_proved_sizes,
     make_unattempted_proof,
 )
 from oneleader.modelcheck.proof.stored_attempt import StoredAttempt
-from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS
-from oneleader.modelcheck.proof.trusted.result import Proof, RecoveryGap
-from oneleader.modelcheck.search.verdict import Verdict
+from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.spec.protocol import Protocol
+
+PREFLIGHT_TIME_SHARE = 0.25
+"""The most of the search time that all searches for a counterexample together may take before the proof starts."""
 
 Conclusion = tuple[Proof, ProofFailure | None]
 """A proof, which may be incomplete, and a counterexample or other reason why it is."""
@@ -44,13 +43,7 @@ class ProofTask:
         show_interim: Called if the proof takes long, when `summarize` has something to show. If it is None, an
             unfinished proof is not examined.
         on_clause: Receives the result for each of the user's clauses before the proof. If None, they are not checked.
-        show_proof: Receives the finished proof and the context of the spec's remaining checks, and returns a context
-            that shows it if they take long.
         purpose: What the command needs besides the safety proof.
-        verdicts: The verdicts of the spec's checks.
-        timely: The results of the runs with realistic timing that have a condition.
-        liveness_failure: A violation of a liveness property, after which only safety is still proved.
-        finished_checks: How many of the spec's checks have run.
         stored_proof: The proof from a stored invariant, while the spec's other checks still have to run.
         is_reused: Whether that invariant comes from an earlier run, and not from a built-in spec.
         stored: The attempt with the stored invariants, if the options allow one.
@@ -60,7 +53,6 @@ class ProofTask:
         failure: The reason why it has failed, if one is known.
         should_save: Whether it has found an invariant that later runs may reuse.
         was_thorough: Whether its search has gone at least as far as that of a comparison would.
-        has_sought_violation: Whether the model checker's cheap search for a violation has had its turn.
         quick_failure: The CPU time within which a failed proof needs no examination.
     """
 
@@ -72,11 +64,6 @@ class ProofTask:
     show_interim: Callable[[], None] | None = None
     on_clause: Callable[[ClauseResult], None] | None = None
     purpose: Purpose = field(default_factory=Purpose)
-    show_proof: Callable[[Proof, RunContext], RunContext] = lambda _, run: run
-    verdicts: list[Verdict] = field(default_factory=list)
-    timely: tuple[TimelyResult, ...] = ()
-    liveness_failure: ProofFailure | None = None
-    finished_checks: int = 0
     stored_proof: Proof | None = None
     is_reused: bool = False
     stored: StoredAttempt | None = None
@@ -86,7 +73,6 @@ class ProofTask:
     failure: ProofFailure | None = None
     should_save: bool = False
     was_thorough: bool = False
-    has_sought_violation: bool = False
     quick_failure: CpuBudget = field(default_factory=lambda: CpuBudget(budgets.QUICK_FAILURE_SECONDS))
     explanation_time: CpuAllowance = field(default_factory=lambda: CpuAllowance(budgets.EXPLANATION_SECONDS))
     findings: Findings = field(init=False)
@@ -109,38 +95,38 @@ class ProofTask:
     def violation_sizes(self) -> tuple[int | None, ...]:
         return self.purpose.violation_sizes or self.options.sizes
 
-    def keep_timely(self, results: Sequence[TimelyResult]) -> None:
-        self.timely = tuple(result for result in results if result.needs or result.trace is not None)
+    @property
+    def blank(self) -> Proof:
+        """An empty proof of the spec without the user's clauses, which carries the assumptions."""
+        return make_unattempted_proof(self.original, self.options)
 
-    def summarize(self) -> Conclusion:
-        """Return what is known so far. This may be called at any time."""
+    @property
+    def best_proof(self) -> Proof | None:
+        return self.stored_proof or self.proof
+
+    @property
+    def has_proved_size(self) -> bool:
+        """Whether the proof by induction has succeeded for some size. A stored proof needs no further step."""
+        return self.proof is not None and count_proved_sizes(self.proof) > 0
+
+    @property
+    def needs_explanation(self) -> bool:
+        return self.has_failed and self.purpose.is_standalone
+
+    @property
+    def preflight_deadline(self) -> float:
+        """When the work that precedes the search for an invariant must have ended."""
+        deadline = self.options.search_deadline
+        return deadline if deadline == math.inf else deadline - (1 - PREFLIGHT_TIME_SHARE) * self.options.search_seconds
+
+    @property
+    def overtime_deadline(self) -> float:
+        return self.options.search_deadline + self.options.overtime_seconds
+
+    def summarize(self, violation: ProofFailure | None = None) -> Conclusion:
+        """Return what is known so far, with any `violation` that a search has found. Call this at any time."""
         latest = self.findings.summarize()
-        failure = self.liveness_failure or latest.failure
+        failure = violation or latest.failure
         if failure is not None and failure.is_real and not latest.proof.proved:
             return make_unattempted_proof(self.protocol, self.options), failure
         return latest.proof, failure
-
-
-def share_violation(task: ProofTask, failure: ProofFailure | None, run: RunContext) -> None:
-    """Store a violation of the spec under its own network and faults."""
-    if failure is None or failure.trace is None or not failure.is_real:
-        return
-    if task.has_own_assumptions:
-        save_violation(task.original, failure.trace, run)
-
-
-def share_proof(task: ProofTask, proof: Proof, run: RunContext) -> None:
-    """Store the results that a comparison could not improve on. The proof must have passed the checks of a verdict."""
-    options = task.options
-    if not task.has_own_assumptions or options.seconds < ProofOptions().seconds:
-        return
-    is_failure_final = task.was_thorough and options.search and task.use_stored and task.protocol is task.original
-    is_recovery_final = options.search and proof.recovery_gap not in (None, RecoveryGap.OUT_OF_TIME)
-
-    def is_final(record: established.SizeRecord) -> bool:
-        if record.obstacle:
-            return is_failure_final or task.stored_proof is not None
-        return is_recovery_final or any(found.goal in ELECTION_GOALS for found in record.recovery)
-
-    records = established.summarize_sizes(proof, is_built_in=task.is_built_in)
-    established.save_records(task.original, {size: item for size, item in records.items() if is_final(item)}, run)

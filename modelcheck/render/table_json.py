@@ -7,7 +7,8 @@ from typing import Annotated
 
 from msgspec import UNSET, UnsetType
 
-from oneleader.modelcheck.evidence.table import Cell, Mark, Size, Table
+from oneleader.modelcheck.evidence.facts import Size
+from oneleader.modelcheck.evidence.table import Cell, Mark, Table
 from oneleader.modelcheck.render.json_parts import Part, Positive, one_of, with_description
 from oneleader.modelcheck.render.verdict_table import NOT_CHECKED, describe_size
 

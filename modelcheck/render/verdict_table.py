@@ -6,7 +6,8 @@ from collections.abc import Iterator
 from itertools import groupby
 
 from oneleader.modelcheck.base.words import format_table
-from oneleader.modelcheck.evidence.table import Mark, Size, Table
+from oneleader.modelcheck.evidence.facts import Size
+from oneleader.modelcheck.evidence.table import Mark, Table
 from oneleader.modelcheck.render.columns import merge_sizes
 from oneleader.modelcheck.render.labels import name_property, summarize_properties
 from oneleader.spec.protocol import PropertyKind, Protocol

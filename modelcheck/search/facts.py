@@ -1,10 +1,11 @@
-"""Fill the table of properties against sizes with the model checker's results."""
+"""State the model checker's results as facts."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from oneleader.modelcheck.evidence.table import NO_DEAD_CODE, Answer, Cell, Mark, Table, join_cases, merge_tables
+from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Refuted, Scope, Searched, Tested, choose_method
+from oneleader.modelcheck.evidence.table import NO_DEAD_CODE, Answer
 from oneleader.modelcheck.search.answers import report_unstarted
 from oneleader.modelcheck.search.combine import REACHABLE
 from oneleader.modelcheck.search.conditions import collect_conditions
@@ -12,86 +13,74 @@ from oneleader.modelcheck.search.models import describe_bounds, describe_fixed_c
 from oneleader.modelcheck.search.verdict import Exploration, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import FAILURE, list_checked_properties
-from oneleader.modelcheck.traces.trace import Trace
-from oneleader.spec.protocol import Protocol
-
-MARKS = {
-    Result.HOLDS: Mark.CHECKED,
-    Result.WITNESSED: Mark.CHECKED,
-    Result.TESTED: Mark.TESTED,
-    Result.UNDECIDED: Mark.UNKNOWN,
-    Result.VIOLATED: Mark.VIOLATED,
-}
 
 
-def tabulate_checks(protocol: Protocol, verdicts: Sequence[Verdict], walked: Iterable[Model] = ()) -> Table:
-    """Return the table of some verdicts, in which every cell that they set out to decide is required.
+def state_verdicts(verdicts: Sequence[Verdict], walked: Iterable[Model] = ()) -> list[Fact]:
+    """Return a fact for each property in each model of some checks.
 
-    Random walks have found no violation in the `walked` models. That only improves cells which are unknown.
+    Random walks have found no violation in the `walked` models. They count only where a check has asked.
     """
-    cases: list[Cell] = []
-    unfinished = []
+    facts: list[Fact] = []
     for verdict in verdicts:
-        own = list(_list_cases(verdict))
-        cases += own
-        if verdict.answer is Answer.UNKNOWN and not any(case.is_open for case in own):
-            unfinished.append(verdict.reason)
-    searched = join_cases(protocol, cases, unfinished)
-    tests = (
-        Cell(item.name, model.sizes, Mark.TESTED)
-        for model in walked
-        for item in list_checked_properties(model)
-        if item.is_violation and searched.get_cell(item.name, model.sizes) is not None
-    )
-    return merge_tables(searched, join_cases(protocol, tests))
+        own = list(_state_verdict(verdict))
+        facts += own
+        is_explained = any(isinstance(fact, Open) and not fact.is_optional for fact in own)
+        if verdict.answer is Answer.UNKNOWN and not is_explained:
+            sizes = (None,) * len(verdict.protocol.kinds)
+            facts.append(Open("", Scope.of_spec(verdict.protocol, sizes), Method.SEARCH, verdict.reason))
+    asked = {(fact.name, fact.scope.sizes) for fact in facts}
+    for model in walked:
+        names = (item.name for item in list_checked_properties(model) if item.is_violation)
+        facts += (Tested(name, Scope.of_model(model), Method.WALKS) for name in names if (name, model.sizes) in asked)
+    return facts
 
 
-def tabulate_run(protocol: Protocol, trace: Trace) -> Table:
-    """Return the table of a replayed run that violates a property."""
-    assert trace.violation is not None
-    name = trace.violation.property
-    reason = f"{describe_sizes(trace.model)}: {name}: violated after {len(trace)} steps"
-    return Table(protocol, (Cell(name, trace.model.sizes, Mark.VIOLATED, reason=reason),))
+def state_violations(search: Exploration) -> Iterator[Refuted]:
+    """Yield the properties that one search has refuted. Each has its run, which shows at least one of them."""
+    names = [entry.name for entry in search.properties if entry.result is Result.VIOLATED]
+    if search.answer is Answer.VIOLATED and not names:
+        violation = None if search.trace is None else search.trace.violation
+        names = [FAILURE if violation is None else violation.property]
+    reason = f"{describe_sizes(search.model)}: {search.reason}"
+    for name in names:
+        method = choose_method(search.trace, Method.SEARCH)
+        yield Refuted(name, Scope.of_model(search.model), method, reason, search.trace, detail=search)
 
 
-def _list_cases(verdict: Verdict) -> Iterator[Cell]:
+def _state_verdict(verdict: Verdict) -> Iterator[Fact]:
     is_required = verdict.answer is not Answer.VIOLATED
     witnessed = {e.name for item in verdict.explorations for e in item.properties if e.result is Result.WITNESSED}
     for search in verdict.explorations:
-        yield from _list_results(search, search.reason, witnessed, is_required=is_required)
+        yield from _state_results(search, search.reason, witnessed, is_required=is_required)
+        yield from state_violations(search)
     for model in verdict.skipped_models:
-        yield from _list_results(report_unstarted(model), "not explored", witnessed, is_required=is_required)
+        yield from _state_results(report_unstarted(model), "not explored", witnessed, is_required=is_required)
     if verdict.answer is Answer.VIOLATED and all(item.answer is not Answer.VIOLATED for item in verdict.explorations):
-        yield from _list_vacuous_cases(verdict)
+        yield from _state_vacuity(verdict)
 
 
-def _list_results(search: Exploration, why: str, witnessed: set[str], *, is_required: bool) -> Iterator[Cell]:
+def _state_results(search: Exploration, why: str, witnessed: set[str], *, is_required: bool) -> Iterator[Fact]:
     model, conditions = search.model, collect_conditions([search])
-    reason = f"{describe_sizes(model)}: {why}"
+    scope = Scope.of_model(model, describe_bounds(model))
     chosen = [f"only for {values}" for values in filter(None, [describe_fixed_constants(model)])]
-    entries = search.properties or report_unstarted(model).properties
-    for entry in entries:
+    for entry in search.properties or report_unstarted(model).properties:
         # One witness is enough for a whole check, so another size need not have one.
         is_excused = entry.result is Result.NOT_WITNESSED or entry.name in witnessed or search.is_optional(entry)
         if entry.kind == REACHABLE and entry.result is not Result.WITNESSED and is_excused:
             continue
-        mark = MARKS[entry.result]
-        if mark is Mark.UNKNOWN:
-            required = Mark.CHECKED if is_required and not model.for_proofs else Mark.UNKNOWN
-            yield Cell(entry.name, model.sizes, mark, reason=reason, required=required)
-        elif mark is Mark.VIOLATED:
-            yield Cell(entry.name, model.sizes, mark, reason=reason)
-        else:
+        if entry.result is Result.UNDECIDED:
+            reason = f"{describe_sizes(model)}: {why}"
+            yield Open(entry.name, scope, Method.SEARCH, reason, is_optional=model.for_proofs or not is_required)
+        elif entry.result is not Result.VIOLATED:
             excluded = [f"without {' or '.join(entry.without)}"] if entry.without else []
             own = (*chosen, *excluded, *conditions.get(entry.name, ()), *conditions.get(None, ()))
-            yield Cell(entry.name, model.sizes, mark, own, (describe_bounds(model),), required=mark)
-    if search.answer is Answer.VIOLATED and all(entry.result is not Result.VIOLATED for entry in entries):
-        violation = None if search.trace is None else search.trace.violation
-        yield Cell(FAILURE if violation is None else violation.property, model.sizes, Mark.VIOLATED, reason=reason)
+            kind = Tested if entry.result is Result.TESTED else Searched
+            yield kind(entry.name, scope, Method.SEARCH, own, detail=search)
 
 
-def _list_vacuous_cases(verdict: Verdict) -> Iterator[Cell]:
+def _state_vacuity(verdict: Verdict) -> Iterator[Refuted]:
     names = [*verdict.coverage.unwitnessed, *(item.premise.name for item in verdict.unmet_premises if item.is_certain)]
-    names += [NO_DEAD_CODE] if verdict.coverage.missing or not names else []
+    if verdict.coverage.missing or not names:
+        names.append(NO_DEAD_CODE)
     for search in verdict.explorations:
-        yield from (Cell(name, search.model.sizes, Mark.VIOLATED, reason=verdict.reason) for name in names)
+        yield from (Refuted(name, Scope.of_model(search.model), Method.COVERAGE, verdict.reason) for name in names)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from itertools import combinations
 from typing import NamedTuple
 
@@ -13,7 +14,7 @@ from oneleader.modelcheck.semantics.reference import get_leader_token
 from oneleader.spec.analysis.constants import find_constant_quorum
 from oneleader.spec.analysis.own_quorum import is_own_quorum
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Definition, Property, PropertyKind, Protocol
+from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, LIVENESS_KINDS, Definition, Property, PropertyKind, Protocol
 from oneleader.spec.types import SetType
 
 FAILURE = "failure"
@@ -236,3 +237,7 @@ def find_disjoint_quorums(model: Model) -> DisjointQuorums | None:
 def are_quorums_counted(protocol: Protocol, kind: str) -> bool:
     """Return whether it depends only on its size whether a set of a process type is a quorum."""
     return not protocol.kind(kind).ordered and find_constant_quorum(protocol) is None
+
+
+def drop_liveness(protocol: Protocol) -> Protocol:
+    return replace(protocol, properties=tuple(p for p in protocol.properties if p.kind not in LIVENESS_KINDS))

@@ -9,7 +9,7 @@ from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind, S
 from oneleader.modelcheck.semantics.reference import attempt_step, take_initial_step
 from oneleader.spec.analysis.input_flow import find_nat_parameters
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Bound
+from oneleader.spec.protocol import LIVENESS_KINDS, Bound
 
 
 @immutable
@@ -138,3 +138,8 @@ def _iter_arguments(trace: Trace, places: Container[tuple[str, str]]) -> Iterato
             for parameter, value in zip(event.parameters, step.given, strict=True):
                 if (place := (step.process.kind, event.qualify(parameter))) in places:
                     yield place, value or 0
+
+
+def is_liveness_violation(trace: Trace) -> bool:
+    name = trace.violation and trace.violation.property
+    return any(claim.name == name and claim.kind in LIVENESS_KINDS for claim in trace.model.protocol.properties)

@@ -12,8 +12,9 @@ from dataclasses import replace
 
 from oneleader.modelcheck.base.budgets import CLAUSE_SEARCH_SECONDS, UPGRADE_PROOF_SECONDS
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.decide.proof_plan import open_proof, prove_or_refute
 from oneleader.modelcheck.evidence.outcome import Limits, raise_if_interrupted
-from oneleader.modelcheck.proof.prove import ProofOptions, prove_or_refute
+from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.purpose import ONLY_SAFETY
 from oneleader.modelcheck.proof.task import ProofTask
 from oneleader.modelcheck.proof.trusted.clauses import append_user_clauses, format_clauses
@@ -77,9 +78,8 @@ def prove_upgrade(cluster: MixedCluster, run: RunContext = DEFAULT_RUN) -> Proof
 
 
 def _prove(protocol: Protocol, run: RunContext) -> Proof:
-    proof, violation = prove_or_refute(
-        ProofTask(protocol, protocol, WANTED, use_stored=False, purpose=ONLY_SAFETY), run
-    )
+    task = ProofTask(protocol, protocol, WANTED, use_stored=False, purpose=ONLY_SAFETY)
+    proof, violation = prove_or_refute(open_proof(task, run), run)
     assert violation is None  # Only the search for a fixed size finds runs.
     return proof
 

@@ -7,12 +7,13 @@ from dataclasses import replace
 from threading import Event
 from typing import Any
 
-from oneleader.api.checking import CheckPlan, CheckResult, plan_checks
+from oneleader.api.checking import CheckResult, plan_checks
 from oneleader.api.errors import InputError, make_run, public, require_positive
 from oneleader.api.results import CHART_COLUMNS, Progress, Result, Run, ignore
 from oneleader.modelcheck.base.budgets import CHECK_THRESHOLD_STATES
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
+from oneleader.modelcheck.decide.request import Request
 from oneleader.modelcheck.native.compilation.precompile import allow_precompilation
 from oneleader.modelcheck.render.goal import decide_goal, goal_to_json, summarize_goal
 from oneleader.modelcheck.search import verdict
@@ -103,7 +104,7 @@ def find(
     return run_find(replace(plan, options=options.with_limits(threads=run.jobs, seconds=seconds or 0.0)), goal, run)
 
 
-def run_find(plan: CheckPlan, text: str, run: RunContext, on_remark: Callable[[str], None] = ignore) -> FindResult:
+def run_find(plan: Request, text: str, run: RunContext, on_remark: Callable[[str], None] = ignore) -> FindResult:
     """Search the models of the planned checks for a goal. Raises InputError or SpecError."""
     goal = _parse_goal(plan.protocol, text, plan.options.given)
     options = replace(plan.options, only=frozenset({goal.name}))

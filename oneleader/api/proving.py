@@ -25,27 +25,27 @@ from oneleader.api.guarantees import describe_peer_restoring, name_standings, pr
 from oneleader.api.results import Counterexample, Progress, Result, ignore
 from oneleader.modelcheck.base.run import RunContext, call_once_after
 from oneleader.modelcheck.base.words import COLUMNS
+from oneleader.modelcheck.decide.proof_plan import enter_proof, open_proof, prove_or_refute, tabulate_proof
+from oneleader.modelcheck.decide.refutation import judge_premises
+from oneleader.modelcheck.decide.request import Listener
 from oneleader.modelcheck.evidence.table import Mark
 from oneleader.modelcheck.liveness.results import TimelyResult
-from oneleader.modelcheck.proof.explain import counterexamples
 from oneleader.modelcheck.proof.explain.clause_check import ClauseResult
 from oneleader.modelcheck.proof.explain.counterexamples import ProofFailure
-from oneleader.modelcheck.proof.explain.facts import ANSWERS, tabulate_proof
 from oneleader.modelcheck.proof.explain.findings import Announcement, Diagnosis
 from oneleader.modelcheck.proof.explain.write_certificate import (
     CertificateOptions,
     save_certificate,
 )
 from oneleader.modelcheck.proof.invariants.common.inferred_clauses import FoundClauses
-from oneleader.modelcheck.proof.prove import ProofOptions, explain_stopped_search, prove_or_refute
+from oneleader.modelcheck.proof.prove import ProofOptions, explain_stopped_search
 from oneleader.modelcheck.proof.purpose import Purpose
 from oneleader.modelcheck.proof.search.attempts import count_proved_sizes
 from oneleader.modelcheck.proof.search.default_sizes import choose_proof_sizes
-from oneleader.modelcheck.proof.task import ProofTask, share_proof
+from oneleader.modelcheck.proof.task import ProofTask
 from oneleader.modelcheck.proof.trusted.answers import VIOLATED
 from oneleader.modelcheck.proof.trusted.certificate.consistency import verify_only_invariants_added
 from oneleader.modelcheck.proof.trusted.clauses import append_user_clauses, format_clauses
-from oneleader.modelcheck.proof.trusted.completeness import check_request
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.satisfiable import require_satisfiable_sizes
 from oneleader.modelcheck.proof.trusted.encoding_check.skips import describe_skips
@@ -68,6 +68,7 @@ from oneleader.modelcheck.render.proof.warnings import (
     warn_about_other_sizes,
     warn_about_unreached_code,
 )
+from oneleader.modelcheck.render.proof.wording import ANSWERS
 from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.modelcheck.source_check.background import check_source
@@ -350,7 +351,7 @@ class ProofListener:
 class ProofSession:
     """One call of the prover, whose intermediate results reach a listener only after the source checks."""
 
-    def __init__(self, plan: ProofPlan, listener: ProofListener) -> None:
+    def __init__(self, plan: ProofPlan, listener: ProofListener, run: RunContext) -> None:
         self._plan = plan
         self._listener = listener
         self._began = time.monotonic()
@@ -369,14 +370,14 @@ class ProofSession:
             show,
             listener.on_clause,
             plan.purpose,
-            self._show_proof,
         )
+        self.inquiry = open_proof(self.task, run, Listener(on_proof=self._show_proof))
 
     def prove(self, run: RunContext) -> tuple[Proof, ProofFailure | None]:
         further: list[Callable[[], None]] = [*self._size_checks.values(), self._anticipate_guarantees]
         try:
             with check_source_beside(self._plan.extended, run, further) as self._wait_for_source_check:
-                proof, failure = prove_or_refute(self.task, run)
+                proof, failure = prove_or_refute(self.inquiry, run)
                 self.task.findings.diagnosis = Diagnosis(proof, failure)
                 if failure is None or not failure.is_real:
                     run.check()
@@ -409,7 +410,7 @@ class ProofSession:
 
     def _explain_interruption(self, run: RunContext) -> None:
         with suppress(KeyboardInterrupt):  # A second Ctrl-C skips only this.
-            proof, failure = self.task.summarize()
+            proof, failure = self.task.summarize(self.inquiry.liveness_failure)
             if failure is None and (failure := explain_stopped_search(self.task, proof, run)) is not None:
                 self.task.findings.diagnosis = Diagnosis(proof, failure)
 
@@ -427,9 +428,10 @@ class ProofSession:
     def make_result(self, proof: Proof, failure: ProofFailure | None, warnings: tuple[str, ...] = ()) -> ProofResult:
         is_open = not proof.proved and (failure is None or not failure.is_real)
         found = self.task.findings.list_clauses(proof) if is_open and self._plan.options.search else None
-        timely = () if failure is not None and failure.is_real else self.task.timely
+        timely = () if failure is not None and failure.is_real else self.inquiry.timely
         seconds, warnings = time.monotonic() - self._began, (*warnings, *warn_of_timely_findings(timely))
-        return ProofResult(self.restore_original(proof), failure, seconds, warnings, found, self.task.verdicts, timely)
+        proof = self.restore_original(proof)
+        return ProofResult(proof, failure, seconds, warnings, found, self.inquiry.verdicts, timely)
 
     def restore_original(self, proof: Proof) -> Proof:
         """Return the proof as one of the spec without the user's clauses."""
@@ -446,29 +448,27 @@ class ProofSession:
         self._listener.on_interim(self._summarize(is_interrupted=False))
 
     def _summarize(self, *, is_interrupted: bool) -> ProofResult:
-        proof, failure = self.task.summarize()
+        proof, failure = self.task.summarize(self.inquiry.liveness_failure)
         result = self.make_result(replace(proof, was_interrupted=is_interrupted), failure)
         if failure is not None or proof.reduced is not None or any(map(count_proved_sizes, proof.parts)):
             self._check(result.proof)
         return result
 
     def _check(self, proof: Proof) -> None:
-        """Run the checks on which a verdict depends, unless they have just passed for the same forms of the spec."""
+        """Run the checks on which a verdict depends, and enter the facts, unless these have not changed."""
         parts = (*proof.parts, *filter(None, [proof.reduced]))
         proved = [[size.size for size in part.sizes if size.proved] for part in parts]
-        forms = proved, [(part.protocol, part.counters, part.assumptions) for part in parts]
+        forms = proved, proof.recovery, [(part.protocol, part.counters, part.assumptions) for part in parts]
         if forms != self._checked:
             self._wait_for_source_check(*(check for size, check in self._size_checks.items() if size in proved[0]))
-            check_proof_against_text(proof)
-            options = self._plan.options
-            check_request(proof, options.sizes, options.network, options.faults)
+            enter_proof(self.inquiry, proof, is_finished=False)
             self._checked = forms
 
 
 def run_proof(plan: ProofPlan, run: RunContext, listener: ProofListener = ProofListener()) -> ProofResult:
     """Prove or refute the planned spec, and then prove the guarantees of the runtime. Raises like `prove`."""
     protocol, extended, clauses = plan.protocol, plan.extended, plan.clauses
-    session = ProofSession(plan, listener)
+    session = ProofSession(plan, listener, run)
     try:
         proof, failure = session.prove(run)
     except UnprovableError as problem:
@@ -476,18 +476,16 @@ def run_proof(plan: ProofPlan, run: RunContext, listener: ProofListener = ProofL
         raise InputError(f"{protocol.source.name}{place}: proofs do not support {problem.reason}") from None
     except MissingSolverError as problem:
         raise MissingDependencyError(str(problem)) from None
-    task = session.task
-    check_proof_against_text(restored := session.restore_original(proof))
-    check_request(restored, plan.options.sizes, plan.options.network, plan.options.faults)
+    verdicts = session.inquiry.verdicts
+    enter_proof(session.inquiry, proof, is_finished=failure is None or not failure.is_real)
     is_any_proved = any(size.proved for part in proof.parts for size in part.sizes)
     warnings: tuple[str, ...] = ()
     if failure is None or not failure.is_real:
-        share_proof(task, restored, run)
-        if is_any_proved and task.verdicts:
-            vacuity, warnings = counterexamples.judge_premises(protocol, plan.options, run)
+        if is_any_proved and verdicts:
+            vacuity, warnings = judge_premises(protocol, plan.options, run)
             failure = vacuity or failure
-            warnings += warn_about_unreached_code(task.verdicts, plan.options.sizes)
-        warnings += warn_about_other_sizes(task.verdicts)
+            warnings += warn_about_unreached_code(verdicts, plan.options.sizes)
+        warnings += warn_about_other_sizes(verdicts)
         warnings += () if proof.proved else warn_about_compiler()
     result = session.make_result(proof, failure, warnings)
     given = {claim.name for claim in extended.properties} - {claim.name for claim in protocol.properties}

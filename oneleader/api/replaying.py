@@ -10,7 +10,9 @@ from oneleader.api.errors import InputError, public
 from oneleader.api.results import CHART_COLUMNS, Counterexample, Result
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.base.words import format_heading, format_section, join_words
-from oneleader.modelcheck.proof.explain.saved_violations import save_violation
+from oneleader.modelcheck.decide.inquiry import judge
+from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Refuted, Scope, choose_method
+from oneleader.modelcheck.evidence.table import Mark
 from oneleader.modelcheck.render.environment import state_model
 from oneleader.modelcheck.render.facts import Summary, format_briefly
 from oneleader.modelcheck.render.last_state import format_last_state
@@ -24,14 +26,6 @@ from oneleader.modelcheck.source_check.background import check_source
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source, TextDecodeError, read_text
 
-EXIT_STATUS = {
-    ReplayAnswer.PASSES: 0,
-    ReplayAnswer.FAILS: 1,
-    ReplayAnswer.NO_VIOLATION: 0,
-    ReplayAnswer.VIOLATED: 1,
-    ReplayAnswer.UNKNOWN: 3,
-}
-
 
 class ReplayResult(Result):
     """The result of `replay_events`. Its `answer` is `"this run no longer fails"`, `"still fails"` or `"unknown"`.
@@ -43,6 +37,7 @@ class ReplayResult(Result):
         self._protocol = protocol
         self._file = file
         self.outcome = outcome
+        self.table = judge(protocol, _state_outcome(outcome), DEFAULT_RUN, {Method.REPLAY: Mark.TESTED})
 
     @property
     def answer(self) -> str:
@@ -50,7 +45,7 @@ class ReplayResult(Result):
 
     @property
     def exit_status(self) -> int:
-        return EXIT_STATUS[self.outcome.answer]
+        return self.table.exit_status
 
     @property
     def reason(self) -> str:
@@ -128,7 +123,17 @@ def replay_events(protocol: Protocol, trace: str | PathLike[str]) -> ReplayResul
         raise InputError(f"{file}: {problem.strerror}") from None
     except TextDecodeError as problem:
         raise InputError(str(problem)) from None
-    result = ReplayResult(protocol, file, outcome)
-    if result.counterexample is not None:
-        save_violation(protocol, outcome.trace, DEFAULT_RUN)
-    return result
+    return ReplayResult(protocol, file, outcome)
+
+
+def _state_outcome(outcome: Regression) -> list[Fact]:
+    """Return the fact of a replay. A run that passes establishes nothing about any other."""
+    trace, scope = outcome.trace, Scope.of_model(outcome.trace.model)
+    match outcome.answer:
+        case ReplayAnswer.FAILS | ReplayAnswer.VIOLATED:
+            name = "" if trace.violation is None else trace.violation.property
+            return [Refuted(name, scope, choose_method(trace, Method.REPLAY), outcome.reason, trace)]
+        case ReplayAnswer.UNKNOWN:
+            return [Open("", scope, Method.REPLAY, outcome.reason)]
+        case ReplayAnswer.PASSES | ReplayAnswer.NO_VIOLATION:
+            return []

@@ -5,30 +5,25 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from dataclasses import replace
 
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
-from oneleader.modelcheck.base.store.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.decide.checked_models import prove_safety
+from oneleader.modelcheck.decide.inquiry import decide
+from oneleader.modelcheck.decide.known_proofs import recall_proofs
+from oneleader.modelcheck.decide.request import Request
+from oneleader.modelcheck.decide.search_plans import FULL_SEARCH
+from oneleader.modelcheck.evidence.facts import Proved
+from oneleader.modelcheck.evidence.outcome import raise_if_interrupted
+from oneleader.modelcheck.evidence.scopes import proves_size
 from oneleader.modelcheck.evidence.table import Answer
-from oneleader.modelcheck.proof.established import load_records
 from oneleader.modelcheck.proof.invariants.common.clause_source import FIRST_SIZE
-from oneleader.modelcheck.proof.prove import ProofOptions, prove_or_refute
-from oneleader.modelcheck.proof.purpose import ONLY_SAFETY
 from oneleader.modelcheck.proof.search.default_sizes import choose_proof_sizes
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
-from oneleader.modelcheck.proof.task import ProofTask
-from oneleader.modelcheck.proof.trusted.accounting.safety import list_properties
-from oneleader.modelcheck.proof.trusted.completeness import check_request
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.trusted.result import Proof
-from oneleader.modelcheck.proof.trusted.rewrite_checks import check_proof_against_text
-from oneleader.modelcheck.proof.trusted.scope import expand_size
+from oneleader.modelcheck.proof.trusted.scope import MAX_SIZE, expand_size
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.modelcheck.search.options import build_default_options
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
-from oneleader.modelcheck.search.schedule.plan import CHEAPEST_FIRST
-from oneleader.modelcheck.search.schedule.runner import Runner
-from oneleader.modelcheck.search.schedule.tasks import Request
 from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.modelcheck.source_check.pending import check_source_beside
 from oneleader.modelcheck.traces.trace import Trace
@@ -73,19 +68,12 @@ def search_cluster(protocol: Protocol, check: Check, run: RunContext, cpu_second
         SpecError: The check cannot run.
     """
     cluster = check.rows[0].sizes[0]
+    options = build_default_options(ScheduleProver(), run.jobs)
+    request = Request(protocol, (check,), options, walks=WalkScope((cluster,)), asks_liveness=False)
     with check_source_beside(protocol, run):
-        request = Request(
-            protocol,
-            (check,),
-            build_default_options(ScheduleProver(), run.jobs).with_run(run.within_cpu(cpu_seconds)),
-            reuse=is_reuse_enabled(),
-            asks_liveness=False,
-            walks=WalkScope((cluster,)),
-        )
-        runner = Runner(request)
-        verdicts = runner.run(CHEAPEST_FIRST)
-    if runner.is_interrupted:
-        raise KeyboardInterrupt
+        inquiry = decide(request, FULL_SEARCH, run.within_cpu(cpu_seconds))
+    raise_if_interrupted(inquiry)
+    verdicts = inquiry.verdicts
     for search in (search for verdict in verdicts for search in verdict.explorations):
         if search.answer is Answer.VIOLATED:
             raise SafetyViolationError(search.reason, cluster, search.trace)
@@ -101,9 +89,8 @@ def prove_sizes(protocol: Protocol, sizes: Sequence[int], run: RunContext, searc
     Raises:
         SafetyViolationError: The prover has found a violation.
     """
-    proved: set[int | None] = set()
-    if not any(list_properties(protocol, protocol.faults).values()):  # A record omits properties with `without`.
-        proved = {size for size, record in load_records(protocol, run).items() if not record.obstacle}
+    known = recall_proofs(protocol, run)
+    proved = _list_proved(protocol, known, (None, *range(1, MAX_SIZE + 1)))
     with suppress(UnprovableError, MissingSolverError, OutOfTimeError, SpecError):  # A search may still succeed.
         # The assumptions may allow only a few sizes. Otherwise a small one tells the solver what the others need.
         is_unlimited = None in choose_proof_sizes(protocol)
@@ -115,19 +102,13 @@ def prove_sizes(protocol: Protocol, sizes: Sequence[int], run: RunContext, searc
 
 
 def _prove(protocol: Protocol, sizes: Sequence[int | None], run: RunContext, search_seconds: float) -> set[int | None]:
-    options = ProofOptions.within_cpu(search_seconds or math.inf, tuple(sizes))
-    purpose = replace(ONLY_SAFETY, may_search=search_seconds > 0)
     with check_source_beside(protocol, run):
-        proof, failure = prove_or_refute(ProofTask(protocol, protocol, options, use_stored=True, purpose=purpose), run)
-    if failure is not None and failure.is_real and failure.trace is not None:
-        raise SafetyViolationError(failure.reason, failure.trace.model.sizes, failure.trace)
-    if proved := {size for size in sizes if _is_complete(protocol, proof, size)}:
-        check_proof_against_text(proof)
-        check_request(proof, options.sizes, options.network, options.faults)
-    return proved
+        ledger = prove_safety(protocol, sizes, search_seconds or math.inf, run, may_search=search_seconds > 0).ledger
+    for violation in ledger.violations:
+        if violation.run is not None:
+            raise SafetyViolationError(violation.reason, violation.run.model.sizes, violation.run)
+    return _list_proved(protocol, ledger.proofs, sizes)
 
 
-def _is_complete(protocol: Protocol, proof: Proof, size: int | None) -> bool:
-    """Return whether a proof has a part for every group of properties that exclude the same faults."""
-    groups = {frozenset(), *list_properties(protocol, protocol.faults).values()}
-    return groups <= {part.without for part in proof.parts for own in part.sizes if own.size == size and own.proved}
+def _list_proved(protocol: Protocol, proofs: Sequence[Proved], sizes: Iterable[int | None]) -> set[int | None]:
+    return {size for size in sizes if proves_size(protocol, proofs, expand_size(protocol, size))}

@@ -25,9 +25,9 @@ from oneleader.api.safe_sizes import Cluster, SafetyViolationError, prove_sizes,
 from oneleader.api.vetting import Vetting, format_check_command, list_checks
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.evidence.table import Table
+from oneleader.modelcheck.decide.inquiry import judge
+from oneleader.modelcheck.evidence.facts import Method, state_run
 from oneleader.modelcheck.native.compilation.build import identify_compilers
-from oneleader.modelcheck.proof.explain.saved_violations import save_violation
 from oneleader.modelcheck.proof.invariants.common.clause_source import FIRST_SIZE
 from oneleader.modelcheck.proof.search.data_properties import has_data_property
 from oneleader.modelcheck.proof.search.guarantees.prove import prove_guarantees
@@ -171,7 +171,7 @@ def _decide(
     overlap = ""
     while True:
         try:
-            known = vetting if subject is vetting.real else Vetting(vetting.table)
+            known = vetting if subject is vetting.real else Vetting()
             findings = _collect_without_time(protocol, subject, candidates, run)
             if findings is None or not findings.is_safe(candidates.first):
                 findings = _collect(protocol, subject, known, candidates, run)
@@ -223,7 +223,7 @@ def _collect_without_time(
     """Return what holds for timers of any duration, which have far fewer states. A violation there means nothing."""
     with suppress(SafetyViolationError, SpecError):
         if (untimed := ignore_time(subject)) is not None:
-            return _collect(protocol, untimed, Vetting(Table(untimed)), candidates, run)
+            return _collect(protocol, untimed, Vetting(), candidates, run)
     return None
 
 
@@ -335,7 +335,7 @@ def _refuse(
     has_limit = real.timing is not None and real.timing.delay is not None
     is_slow = has_limit and trace is not None and getattr(trace.model.protocol.timing, "delay", None) is None
     if trace is not None and not is_slow:
-        save_violation(real, trace, run)
+        judge(real, [state_run(trace, Method.SEARCH)], run)  # It was found in a spec with fewer claims or no timers.
     reason = violation.reason if trace is None else f"{violation.violated} fails after {len(trace)} steps"
     problem = f"{spec} is violated ({reason} with {_describe(protocol, cluster)})"
     command = format_check_command(spec, protocol, real)

@@ -7,29 +7,32 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
-from oneleader.api.checking import CheckPlan, CheckResult, run_checks
+from oneleader.api.checking import CheckResult, run_checks
 from oneleader.api.errors import InputError
 from oneleader.api.real_faults import add_real_faults, has_restart, include_real_faults, list_services
 from oneleader.api.results import Counterexample
 from oneleader.api.safe_sizes import Cluster, list_safe_clusters
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.words import join_words
+from oneleader.modelcheck.decide.derived_checks import derive_check
+from oneleader.modelcheck.decide.inquiry import decide
+from oneleader.modelcheck.decide.known_proofs import recall_proofs
+from oneleader.modelcheck.decide.known_runs import find_run
+from oneleader.modelcheck.decide.request import Request
+from oneleader.modelcheck.decide.search_plans import WALKS
+from oneleader.modelcheck.evidence.facts import Method, Refuted, state_run
 from oneleader.modelcheck.evidence.outcome import raise_if_interrupted
-from oneleader.modelcheck.evidence.table import Answer, Table
-from oneleader.modelcheck.proof.established import list_safety_proofs, load_records
-from oneleader.modelcheck.proof.explain.counterexamples import derive_check
-from oneleader.modelcheck.proof.explain.saved_violations import load_violation, save_violation
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.conditions import warn_of_timely_findings
 from oneleader.modelcheck.render.next_steps import format_size_assumption
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.search.advice.vacuity import describe_unreached
-from oneleader.modelcheck.search.facts import tabulate_run
 from oneleader.modelcheck.search.models import list_sizes
 from oneleader.modelcheck.search.options import build_default_options
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
-from oneleader.modelcheck.search.random_runs.walks import find_walk_violation
+from oneleader.modelcheck.search.random_runs.walks import WalkViolation
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.builtin import is_correct_built_in, is_proved_built_in
 from oneleader.spec.diagnostics import SpecError
@@ -43,7 +46,7 @@ class Vetting:
     """What is known about a spec before a node is built.
 
     Attributes:
-        table: The evidence. Only a violation counts, because the searches are brief.
+        violations: The facts that refute the spec. Nothing else fails it, because the searches are brief.
         problem: The violation, the command that shows it and any way to exclude it, or an empty string.
         warnings: The tests that could not run, and the conditions on inputs that runs with realistic timing have found.
         is_safe: Whether the safety properties hold in the spec's first check.
@@ -54,7 +57,7 @@ class Vetting:
         safe: Those in which all safety properties hold.
     """
 
-    table: Table
+    violations: tuple[Refuted, ...] = ()
     problem: str = ""
     counterexample: Counterexample | None = None
     warnings: tuple[str, ...] = ()
@@ -107,15 +110,15 @@ def vet(
         is_unchanged = real is protocol and checks == protocol.checks
         if (is_correct_built_in if is_unchanged else is_proved_built_in)(protocol.name, protocol.source.text):
             safe = frozenset(list_sizes(checks[:1]))
-            return Vetting(Table(protocol), is_safe=True, real=real, tried=safe, safe=safe)
-        plan = CheckPlan(
+            return Vetting(is_safe=True, real=real, tried=safe, safe=safe)
+        plan = Request(
             real,
             checks[:1] if is_quick else checks,
             options,
             walks=WalkScope(checks=checks),
             timely=WalkScope(checks=checks),
             model_seconds=budgets.GENERATION_CHECK_SECONDS,
-            evidence=tuple(list_safety_proofs(real, load_records(real, run))),
+            proofs=recall_proofs(real, run),
         )
         return replace(_vet_plan(protocol, plan, spec, run, deployed, is_quick=is_quick), real=real)
 
@@ -129,7 +132,7 @@ def vet(
 
 
 def _vet_plan(
-    protocol: Protocol, plan: CheckPlan, spec: str, run: RunContext, deployed: Sequence[Cluster], *, is_quick: bool
+    protocol: Protocol, plan: Request, spec: str, run: RunContext, deployed: Sequence[Cluster], *, is_quick: bool
 ) -> Vetting:
     run = run.within_cpu(budgets.GENERATION_TOTAL_SECONDS)
     try:
@@ -144,13 +147,12 @@ def _vet_plan(
         decisive = result.findings.decisive
         is_unreached = result.findings.violated is None and decisive.coverage.gaps
         reason = f"vacuous: {describe_unreached(decisive)}" if is_unreached else decisive.reason
-        return refuse(result.table, result.counterexample, reason, command)
+        return refuse(result.violations, result.counterexample, reason, command)
     for trace, shown_by in _iter_other_runs(protocol, plan, () if is_quick else deployed, spec, run):
-        table = tabulate_run(protocol, trace)
-        return refuse(table, Counterexample(trace), table.cells[0].reason, shown_by)
+        fact = state_run(trace, Method.REPLAY)
+        return refuse((fact,), Counterexample(trace), fact.reason, shown_by)
     searches = [search for verdict in result.verdicts for search in verdict.explorations]
     return Vetting(
-        result.table.make_optional(),
         warnings=tuple(_list_warnings(result, spec, is_quick=is_quick)),
         is_safe=all(search.is_safe for search in result.verdicts[0].explorations) and not result.verdicts[0].skipped,
         is_cut_short=result.table.answer is Answer.UNKNOWN,
@@ -179,24 +181,21 @@ def format_check_command(spec: str, protocol: Protocol, real: Protocol) -> str:
 
 
 def _iter_other_runs(
-    protocol: Protocol, plan: CheckPlan, deployed: Sequence[Cluster], spec: str, run: RunContext
+    protocol: Protocol, plan: Request, deployed: Sequence[Cluster], spec: str, run: RunContext
 ) -> Iterator[tuple[Trace, str]]:
     """Yield a violation that a command has stored, or that walks find with a deployed size, each with its command."""
-    if (trace := load_violation(protocol, [None], run.without_deadline(), with_liveness=True)) is not None:
+    if (trace := find_run(protocol, run.without_deadline())) is not None:
         yield trace, f"oneleader prove {quote_path(spec)}"
     for sizes in deployed:
-        try:
-            found = find_walk_violation(plan.protocol, plan.checks, WalkScope((sizes,)), plan.options.with_run(run))
-        except OutOfTimeError:
-            return
-        if found is not None:
-            save_violation(plan.protocol, found.trace, run)
+        for fact in decide(replace(plan, walks=WalkScope((sizes,))), WALKS, run).ledger.violations:
+            found = fact.detail
+            assert isinstance(found, WalkViolation)
             command = format_check_command(spec, protocol, plan.protocol)
             yield found.trace, f"{command} --within {shlex.quote(found.within)}"
 
 
 def _refuse(
-    table: Table,
+    violations: tuple[Refuted, ...],
     run: Counterexample | None,
     reason: str,
     command: str,
@@ -217,7 +216,7 @@ def _refuse(
     if run is not None and intended and run.trace.model.sizes not in intended:
         line = format_size_assumption(protocol, intended, run.trace.model.sizes)
         advice += f"; to exclude sizes that you never use, add `{line}`"
-    return Vetting(table, f"{spec} is violated ({format_violation(reason)}){scope}; {advice}", run)
+    return Vetting(violations, f"{spec} is violated ({format_violation(reason)}){scope}; {advice}", run)
 
 
 def _list_warnings(result: CheckResult, spec: str, *, is_quick: bool) -> Iterator[str]:

@@ -6,6 +6,7 @@ import math
 from collections import Counter
 
 from oneleader.modelcheck.analysis.compared_constants import find_thresholds
+from oneleader.modelcheck.evidence.scopes import includes_size
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.modelcheck.semantics.initial_states import Beginning, close_gaps
 from oneleader.modelcheck.semantics.model import Model
@@ -24,9 +25,7 @@ def find_status(evidence: Evidence, name: str, cluster: Cluster) -> ClaimStatus:
     """
     size = cluster.sizes[0]
     proved_sizes = (sizes for proof in evidence.believed if name in proof.properties for sizes in proof.sizes)
-    if any(
-        all(own in (None, other) for own, other in zip(sizes, cluster.sizes, strict=True)) for sizes in proved_sizes
-    ):
+    if any(includes_size(sizes, cluster.sizes) for sizes in proved_sizes):
         return ClaimStatus.PROVED
     if size is not None and any(
         size >= 2 if own is None else size == own for own in evidence.list_recovery_sizes(name)

@@ -152,6 +152,6 @@ def describe_trusted_base(evidence: Evidence) -> Iterator[Fact]:
         "counters": evidence.has_rewritten_counters,
         "members": evidence.uses_membership_theorem,
         "checked": bool(evidence.explorations),
-        "violated": any(result.trace is not None for result in evidence.refuted),
+        "violated": any(result.run is not None for result in evidence.refuted),
     }
     return (Fact(about=state(f"topic.{kind}"), text=state(f"trusted.{kind}")) for kind in results if results[kind])

@@ -34,7 +34,7 @@ from oneleader.report.crashes import evaluate_crashes
 from oneleader.report.deployment import build_deployment_section, disclaim_settings
 from oneleader.report.edit import build_edit_section, choose_purpose
 from oneleader.report.environment import build_environment_section, format_options
-from oneleader.report.evidence import Evidence
+from oneleader.report.evidence import Evidence, require_coverage
 from oneleader.report.guarantees import find_failover, list_lease_terms, list_runtime_assumptions
 from oneleader.report.losses import list_losses
 from oneleader.report.model import (
@@ -59,7 +59,6 @@ from oneleader.report.proofs import build_proof_sections
 from oneleader.report.properties import list_property_results
 from oneleader.report.scenario import build_scenario_section
 from oneleader.report.scope import Scope
-from oneleader.report.table import require_coverage, tabulate_evidence
 from oneleader.report.tolerance import build_tolerance_section
 
 CHECKS, REFUTATIONS, MISTAKES = "checks", "refutations", "mistakes"
@@ -90,7 +89,7 @@ def report_of(
     protocol = evidence.protocol
     source = protocol.source
     node = extras.node
-    table = tabulate_evidence(evidence)
+    table = evidence.table
     # A design is described even if some cells are open, because its results are still true.
     holds = table.answer is Answer.HOLDS or (table.answer is Answer.UNKNOWN and has_safety_claim(evidence))
     lost = list_losses(protocol, author.baseline, run.jobs, knows_register=scope.is_strict())
@@ -205,8 +204,8 @@ def _list_mutants(mutation_results: MutationResults) -> list[Mutant]:
 
 def _list_counterexamples(evidence: Evidence) -> Iterator[TraceSection]:
     for refuted in evidence.refuted:
-        if refuted.trace is not None:
-            yield build_trace_section(refuted.reason, refuted.trace)
+        if refuted.run is not None:
+            yield build_trace_section(refuted.reason, refuted.run)
 
 
 def _describe_attachment(certified: CertificateArchive, name: str) -> Attachment:

@@ -14,13 +14,16 @@ from oneleader.api.proving import ProofListener, ProofPlan, ProofSession
 from oneleader.modelcheck.base.budgets import REQUESTED_PROOF_SECONDS
 from oneleader.modelcheck.base.jobs import start_on_free_core
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.established import Records, SizeRecord, load_records
-from oneleader.modelcheck.proof.explain.saved_violations import InvalidViolationError, write_violation
+from oneleader.modelcheck.decide.known_proofs import recall_proofs
+from oneleader.modelcheck.decide.proof_plan import enter_proof
+from oneleader.modelcheck.decide.run_files import InvalidViolationError, write_violation
+from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Proved
+from oneleader.modelcheck.evidence.scopes import list_safety_questions, proves_size
+from oneleader.modelcheck.proof.explain.facts import Induction, state_recovery
 from oneleader.modelcheck.proof.explain.write_certificate import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.purpose import Purpose
 from oneleader.modelcheck.proof.search.attempts import list_restricted_groups
-from oneleader.modelcheck.proof.task import share_proof
 from oneleader.modelcheck.proof.trusted.certificate.manifest import (
     CertificateContents,
     InvalidCertificateError,
@@ -28,13 +31,12 @@ from oneleader.modelcheck.proof.trusted.certificate.manifest import (
 )
 from oneleader.modelcheck.proof.trusted.certificate.recheck import CertificateVerdict, recheck
 from oneleader.modelcheck.proof.trusted.certificate.verify_size import Cvc5Options, SizeCheckResult
-from oneleader.modelcheck.proof.trusted.completeness import check_request
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.networks import includes_own_network
 from oneleader.modelcheck.proof.trusted.recovery.schedule import find_unsupported
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import TITLES
-from oneleader.modelcheck.proof.trusted.scope import ANY, Assumptions
+from oneleader.modelcheck.proof.trusted.scope import ANY, Assumptions, expand_size
 from oneleader.report.archive import InvalidArchiveError, pack_directory, unpack
 from oneleader.report.checker import read_violation
 from oneleader.report.collect import CertificateArchive, Certify, ProverResult, ProverViolation
@@ -78,7 +80,7 @@ def build_certificate(
     plan = ProofPlan(
         protocol, extended or protocol, None, options, use_stored=True, purpose=Purpose(is_standalone=False)
     )
-    session = ProofSession(plan, listener)
+    session = ProofSession(plan, listener, run)
     task = session.task
     try:
         proof, failure = session.prove(run.labelled("proof"))
@@ -94,15 +96,13 @@ def build_certificate(
             return read_violation(text, protocol)  # This is what a reader computes.
         return ProverViolation(failure.trace, text)
     proof = session.restore_original(proof)
+    enter_proof(session.inquiry, proof)
     if not proof.is_certifiable:
-        share_proof(task, proof, run)
         return None
     with tempfile.TemporaryDirectory() as temp_dir:
         folder = Path(temp_dir) / name_certificate(protocol)
         run.report("writing the certificate")
         save_certificate(proof, folder, __version__, run.quiet(), CertificateOptions(refutations, times=False))
-        check_request(proof, options.sizes, options.network, options.faults)
-        share_proof(task, proof, run)
         return CertificateArchive(
             read_manifest(folder), proof.protocol, pack_directory(folder, folder.name), tuple(_list_solver_times(proof))
         )
@@ -128,24 +128,29 @@ def start_certificate(
             protocol, waiting, refutations, options, extended, listener
         )
 
-    record = load_records(protocol, run).get(None)
-    is_proved = record is not None and not record.obstacle
+    is_proved = proves_size(protocol, recall_proofs(protocol, run), expand_size(protocol, None))
     with start_on_free_core(build_ahead, run, unwinds=True) if is_proved else nullcontext() as job:
         yield finish
 
 
-def read_records(claimed: CertificateContents, protocol: Protocol, nodes: Sequence[int]) -> Records:
+def state_sizes(claimed: CertificateContents, protocol: Protocol, nodes: Sequence[int]) -> list[Fact]:
     """Return what a certificate proves for some sizes from two upward, and for any number of nodes."""
-    manifest, records = claimed.manifest, {}
+    manifest = claimed.manifest
+    facts: list[Fact] = []
     proved = {group.without: () for group in list_restricted_groups(protocol, claimed.groups[0].assumptions)} | {
         group.assumptions.without: group.claims.proved for group in claimed.groups
     }  # A certificate leaves out a group of properties that has no proof at all.
     for size in (*nodes, None):
         is_proved = all({str(size), ANY}.intersection(sizes) for sizes in proved.values())
+        detail = Induction(manifest.solver, obstacle="" if is_proved else "the certificate does not cover this size")
+        for name, scope in list_safety_questions(protocol, expand_size(protocol, size)):
+            subject = name, scope, Method.INDUCTION
+            facts.append(
+                Proved(*subject, detail=detail) if is_proved else Open(*subject, detail.obstacle, detail=detail)
+            )
         recovery = {found.goal: replace(found, size=size) for found in manifest.recovery if found.size in (size, None)}
-        obstacle = "" if is_proved else "the certificate does not cover this size"
-        records[size] = SizeRecord(obstacle, manifest.solver, tuple(recovery.values()))
-    return records
+        facts += state_recovery(protocol, recovery.values())
+    return facts
 
 
 def _list_solver_times(proof: Proof) -> Iterator[StepDuration]:

@@ -7,21 +7,20 @@ that it finds, which a reader replays.
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.base.store.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.decide.inquiry import Inquiry, decide, open_ledger
+from oneleader.modelcheck.decide.known_runs import RunFilter, find_run
+from oneleader.modelcheck.decide.request import Listener, Request
+from oneleader.modelcheck.decide.run_files import InvalidViolationError, replay_violation, write_violation
+from oneleader.modelcheck.decide.search_plans import CHEAP_SEARCH, plan_repeatable_check
+from oneleader.modelcheck.decide.time_limit import TimeLimit
 from oneleader.modelcheck.evidence.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.evidence.table import Answer
-from oneleader.modelcheck.proof.explain.saved_violations import (
-    InvalidViolationError,
-    load_violation,
-    replay_violation,
-    write_violation,
-)
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof
 from oneleader.modelcheck.render.summary import describe_passed_size
@@ -31,10 +30,6 @@ from oneleader.modelcheck.search.advice.premises import add_unmet_premises
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.options import CHECK_ENGINE, Options, build_default_options
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
-from oneleader.modelcheck.search.schedule.evidence import SafetyProof
-from oneleader.modelcheck.search.schedule.plan import MODEL_BY_MODEL, REFUTATION, REPEATABLE
-from oneleader.modelcheck.search.schedule.runner import Runner
-from oneleader.modelcheck.search.schedule.tasks import Request
 from oneleader.modelcheck.search.verdict import Exploration, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.pace import Pace
@@ -43,7 +38,6 @@ from oneleader.modelcheck.traces.trace import Trace
 from oneleader.report.evidence import ProvedProperties, add_leader_witness
 from oneleader.report.model import StepDuration
 from oneleader.report.scope import Scope
-from oneleader.report.time_limit import TimeLimit
 from oneleader.spec.builtin import is_correct_built_in
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Check, Property, Protocol
@@ -120,16 +114,17 @@ class Checker:
                 request = Request(
                     protocol,
                     (check,),
-                    options.with_run(run),
+                    options,
                     is_strict=is_strict,
-                    evidence=tuple(self._list_safety_proofs(check, proved)),
-                    needs_coverage=True,
-                    on_size=lambda searches: self.on_result(describe_passed_size(searches)),
+                    reuses_searches=False,
+                    proofs=[fact for claim in proved for fact in claim.facts],
+                    listener=Listener(on_size=lambda searches: self.on_result(describe_passed_size(searches))),
                 )
-                plan = MODEL_BY_MODEL if self.scope.is_thorough else REPEATABLE
-                (verdict,) = Runner(request).run(self.time_limit.apply(plan))
+                inquiry = Inquiry(request, open_ledger(self.protocol, run))  # The witness is no part of the spec.
+                inquiry.follow(plan_repeatable_check(self.time_limit, is_thorough=self.scope.is_thorough), run)
+                (verdict,) = inquiry.verdicts
                 if is_strict:
-                    verdict = judge_coverage(protocol, check, verdict, request.options)
+                    verdict = judge_coverage(protocol, check, verdict, options.with_run(run))
                 self._announce(verdict)
                 raise_if_interrupted(verdict)
                 wait_for_checks(run)  # A report with a counterexample still lists what holds.
@@ -151,14 +146,17 @@ class Checker:
         protocol = self.protocol
         if is_correct_built_in(protocol.name, protocol.source.text):
             return None  # The tests confirm that it finds nothing.
-        options = build_default_options(ScheduleProver(), self.run.jobs).with_run(self.run.labelled("testing"))
-        options = replace(options, pace=self.pace)
-        request = Request(protocol, protocol.checks, options, is_reuse_enabled(), budgets.PREFLIGHT_CHECK_SECONDS)
-        runner = Runner(replace(request, walks=WalkScope(), timely=WalkScope()))
-        verdicts = runner.run(REFUTATION)
-        if runner.is_interrupted:
-            raise KeyboardInterrupt
-        for verdict in verdicts:
+        request = Request(
+            protocol,
+            protocol.checks,
+            replace(build_default_options(ScheduleProver(), self.run.jobs), pace=self.pace),
+            walks=WalkScope(),
+            timely=WalkScope(),
+            model_seconds=budgets.PREFLIGHT_CHECK_SECONDS,
+        )
+        inquiry = decide(request, CHEAP_SEARCH, self.run.labelled("testing"))
+        raise_if_interrupted(inquiry)
+        for verdict in inquiry.verdicts:
             for search in (search for search in verdict.explorations if search.answer is Answer.VIOLATED):
                 self._announce(verdict)
                 with suppress(InvalidViolationError):
@@ -166,17 +164,12 @@ class Checker:
                         return read_violation(write_violation(search.trace), protocol)
                 self.verdicts.append(replace(verdict, explorations=(search,), skipped=(), skipped_models=()))
                 return None
-        stored = load_violation(protocol, [None], self.run, with_liveness=True, has_other_timers=bool(self.pace.timers))
+        stored = find_run(protocol, self.run, RunFilter(has_other_timers=bool(self.pace.timers)))
         return None if stored is None else read_violation(write_violation(stored), protocol)
 
     def _announce(self, verdict: Verdict) -> None:
         if verdict.answer is not Answer.HOLDS:
             self.on_result(f"check {verdict.check}: {verdict.answer.value} ({verdict.reason})")
-
-    def _list_safety_proofs(self, check: Check, proved: Sequence[ProvedProperties]) -> Iterator[SafetyProof]:
-        for sizes in dict.fromkeys(sizes for row in check.rows for sizes in row.sizes):
-            if names := frozenset(name for proof in proved if proof.has_size(sizes) for name in proof.properties):
-                yield SafetyProof(self.protocol, sizes, names)
 
 
 def _measure_exploration(check: Check, exploration: Exploration) -> StepDuration:

@@ -10,6 +10,8 @@ from dataclasses import replace
 from itertools import groupby
 from typing import assert_never
 
+from oneleader.modelcheck.evidence.facts import Refuted, Scope
+from oneleader.modelcheck.evidence.scopes import covers
 from oneleader.modelcheck.evidence.table import Answer, Table
 from oneleader.modelcheck.liveness.models.bounded_response_model import has_stricter_timing, list_omitted_causes
 from oneleader.modelcheck.liveness.results import BoundedResponseResult, DisturbanceCount, StaysResult
@@ -39,7 +41,7 @@ from oneleader.modelcheck.semantics.properties import (
 )
 from oneleader.report.applicability import has_stated_faults
 from oneleader.report.environment import describe_pace
-from oneleader.report.evidence import SOMEBODY_LEADS, Evidence, ProvedProperties, RefutedProperty
+from oneleader.report.evidence import SOMEBODY_LEADS, UNCOVERED, Evidence, ProvedProperties
 from oneleader.report.guarantees import claim_exclusivity, claim_rejoining, is_exclusivity_deployed
 from oneleader.report.model import ClaimStatus, QuotableClaim, Statement, state
 from oneleader.report.overview import title_row
@@ -58,7 +60,6 @@ from oneleader.report.phrases import (
     quote_names,
 )
 from oneleader.report.properties import describe_assumed_delay, describe_timely_finding
-from oneleader.report.table import UNCOVERED
 from oneleader.report.wording import load_wording
 from oneleader.spec.analysis.exclusion import PAUSES, find_exclusions, find_standard_exclusion
 from oneleader.spec.environment import (
@@ -172,14 +173,14 @@ def list_findings(evidence: Evidence) -> Iterator[Statement]:
 
 def _describe_violations(evidence: Evidence) -> Iterator[Statement]:
     for refuted in evidence.refuted:
-        model = refuted.model
-        world = describe_environment(model.network, model.faults, timed=evidence.protocol.timed)
-        sizes = describe_sizes(evidence.protocol, [model.sizes])
+        scope = refuted.scope
+        world = describe_environment(scope.network, scope.faults, timed=evidence.protocol.timed)
+        sizes = describe_sizes(evidence.protocol, [scope.sizes])
         violation = _describe_violation(evidence.protocol, refuted)
-        if refuted.trace is None:
+        if refuted.run is None:
             yield state("claim.violated", sizes=sizes, environment=world, violation=violation)
         else:
-            steps = describe_count(len(refuted.trace), "step")
+            steps = describe_count(len(refuted.run), "step")
             yield state("claim.counterexample", sizes=sizes, environment=world, violation=violation, steps=steps)
     for problem in evidence.failed:
         yield state("claim.node_deviates", problem=problem)
@@ -195,18 +196,18 @@ def _describe_violations(evidence: Evidence) -> Iterator[Statement]:
             yield state("claim.vacuous", check=verdict.check, protocol=evidence.protocol.name, failures=tuple(failures))
 
 
-def _describe_violation(protocol: Protocol, refuted: RefutedProperty) -> Statement:
+def _describe_violation(protocol: Protocol, refuted: Refuted) -> Statement:
     """Describe what can happen when the property is violated."""
-    if not refuted.property:
+    if not refuted.name:
         return state("violation.other", reason=refuted.reason)
-    if refuted.property in STANDARD_VIOLATIONS:
-        return state(f"violation.{refuted.property}", **name_leadership(protocol))
-    if refuted.trace is not None and refuted.trace.violation is not None and refuted.trace.violation.is_stall:
-        return state("violation.stall", name=refuted.property)
-    declared = next((claim for claim in protocol.properties if claim.name == refuted.property), None)
+    if refuted.name in STANDARD_VIOLATIONS:
+        return state(f"violation.{refuted.name}", **name_leadership(protocol))
+    if refuted.run is not None and refuted.run.violation is not None and refuted.run.violation.is_stall:
+        return state("violation.stall", name=refuted.name)
+    declared = next((claim for claim in protocol.properties if claim.name == refuted.name), None)
     if declared is not None and declared.kind in LIVENESS_KINDS:
-        return state("violation.liveness", name=refuted.property)
-    return state("violation.safety", name=refuted.property)
+        return state("violation.liveness", name=refuted.name)
+    return state("violation.safety", name=refuted.name)
 
 
 # Proved claims -------------------------------------------------------------------------------------------------------
@@ -444,9 +445,7 @@ def _disclaim_environment(evidence: Evidence) -> Iterator[Statement]:
 
 def _disclaim_proofs(evidence: Evidence) -> Iterator[Statement]:
     if evidence.contradicted:
-        yield state(
-            "not_claimed.contradicted", names=quote_names(refuted.property for refuted in evidence.contradicted)
-        )
+        yield state("not_claimed.contradicted", names=quote_names(refuted.name for refuted in evidence.contradicted))
     for line in evidence.left_open:
         yield state("not_claimed.proof", what=line)
 
@@ -495,10 +494,12 @@ def _is_exclusion_established(evidence: Evidence, name: str) -> bool:
         if name in _holding_names(search):
             if has_stated_faults(search.model, protocol, name):
                 sizes.append(search.model.sizes)
-        elif is_asked and not any(proof.covers(search.model) for proof in proofs):
+        elif is_asked and not any(
+            covers(proof, name, Scope.of_model(search.model)) for proof in evidence.ledger.proofs
+        ):
             return False
     position = [kind.name for kind in protocol.kinds].index(protocol.leader.kind)
-    is_refuted = any(refuted.property == name for refuted in evidence.refuted)
+    is_refuted = any(refuted.name == name for refuted in evidence.refuted)
     return not is_refuted and any(size[position] != 1 for size in sizes)
 
 

@@ -11,10 +11,12 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.decide.inquiry import open_ledger
+from oneleader.modelcheck.decide.time_limit import TimeLimit
+from oneleader.modelcheck.evidence import facts
+from oneleader.modelcheck.evidence.facts import Method, Refuted, state_run
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.results import Reason, TimelyResult
-from oneleader.modelcheck.proof.explain.counterexamples import describe_violation
-from oneleader.modelcheck.proof.explain.saved_violations import is_liveness_violation
 from oneleader.modelcheck.proof.trusted.certificate.manifest import CertificateContents
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import MEMBERSHIP_THEOREM
@@ -26,22 +28,21 @@ from oneleader.modelcheck.search.random_runs import timely_runs
 from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.source_check.background import check_source
-from oneleader.modelcheck.traces.trace import Trace
+from oneleader.modelcheck.traces.trace import Trace, is_liveness_violation
 from oneleader.report.checker import Checker
 from oneleader.report.checker import ProverViolation as ProverViolation
 from oneleader.report.clauses import ClauseJustification, justify_clauses
-from oneleader.report.evidence import Evidence, RefutedProperty, remove_leader_witness
+from oneleader.report.evidence import Evidence, remove_leader_witness
 from oneleader.report.model import StepDuration, TraceSection
 from oneleader.report.optional_sections import (
     Extras,
     iter_violations,
+    list_compared_violations,
     list_durations,
     list_simulation_failures,
-    list_violated_cells,
 )
 from oneleader.report.proofs import list_proved_properties
 from oneleader.report.scope import Scope
-from oneleader.report.time_limit import TimeLimit
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.explorer.frames import convert_for_report
@@ -137,15 +138,16 @@ def collect_inputs(
         needed = {group.directory: justify_clauses(group, certified.whole, run) for group in groups}
     sections = extras(result)
     guarantees = () if certified is None else certified.claimed.manifest.guarantees
+    found = [] if violation is None else [state_run(violation.trace, Method.REPLAY)]
     evidence = Evidence(
         protocol=protocol,
         verdicts=tuple(checker.verdicts),
         proved=proved,
         left_open=() if certified is None else certified.claimed.manifest.left_open,
-        further=(*_list_refuted(violation), *iter_violations(sections), *_list_timely_failures(timely)),
+        further=(*found, *iter_violations(sections), *_list_timely_failures(timely)),
         timely=timely,
         pace=pace,
-        compared=list_violated_cells(sections) if scope.is_strict() else (),
+        compared=list_compared_violations(sections) if scope.is_strict() else (),
         failed=list_simulation_failures(sections),
         recovery=recovery,
         guarantees=tuple(entry.name for entry in guarantees),
@@ -154,23 +156,19 @@ def collect_inputs(
         has_rewritten_counters=certified is not None and certified.claimed.manifest.counters is not None,
         uses_membership_theorem=certified is not None and MEMBERSHIP_THEOREM in certified.claimed.manifest.invariant,
     )
+    open_ledger(protocol, run).add(*evidence.further)
     measured = (*checker.measured, *(() if certified is None else certified.measured))
     measured += tuple(list_durations(sections))
     return ReportInputs(evidence, certified, sections, needed, measured, violation, tuple(sorted(limit.unfinished)))
 
 
-def _list_refuted(violation: ProverViolation | None) -> Iterator[RefutedProperty]:
-    if violation is not None:
-        failure = describe_violation(violation.trace)
-        yield RefutedProperty(failure.violated[0], violation.trace.model, failure.reason, violation.trace)
-
-
-def _list_timely_failures(timely: Sequence[TimelyResult]) -> Iterator[RefutedProperty]:
+def _list_timely_failures(timely: Sequence[TimelyResult]) -> Iterator[Refuted]:
     for result in timely:
         if result.fails_strictly:
             finding = FAILS_WITH_TIMERS if result.is_stall else Reason.DEAD_END.description
             reason = f"{describe_sizes(result.model)}: {result.claim.name}: {finding}"
-            yield RefutedProperty(result.claim.name, result.model, reason, result.trace)
+            method = Method.TIMELY_RUNS if result.is_stall else Method.SEARCH
+            yield Refuted(result.claim.name, facts.Scope.of_model(result.model), method, reason, result.trace)
 
 
 def _has_safety_violation(verdicts: list[Verdict]) -> bool:

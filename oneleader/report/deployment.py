@@ -26,7 +26,6 @@ from oneleader.report.phrases import (
 )
 from oneleader.report.properties import INVARIANT, REACHABLE, list_property_results
 from oneleader.report.subject import Cluster
-from oneleader.report.table import tabulate_evidence
 from oneleader.runtime.configuration.durations import format_duration_range
 from oneleader.spec.protocol import FaultKind, PropertyKind, Protocol
 
@@ -66,7 +65,7 @@ def _describe_cluster(evidence: Evidence, deployment: Deployment) -> Iterator[Se
     settings = deployment.settings
     cluster = Cluster(deployment.sizes, deployment.given, len(set(settings.founders)) or None)
     names: dict[ClaimStatus, list[str]] = {ClaimStatus.PROVED: [], ClaimStatus.CHECKED: [], ClaimStatus.UNKNOWN: []}
-    for row in list_property_results(evidence, tabulate_evidence(evidence)):
+    for row in list_property_results(evidence, evidence.table):
         if row.kind not in (REACHABLE, INVARIANT) and row.name != SOMEBODY_LEADS:
             names[find_status(evidence, row.name, cluster)].append(row.name)
     conditional = [name for name in collect_needs(evidence.explorations) if name in names[ClaimStatus.CHECKED]]

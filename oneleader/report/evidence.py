@@ -2,18 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
+from functools import cached_property
 
-from oneleader.modelcheck.evidence.table import Answer, Cell
+from oneleader.modelcheck.decide.search_plans import WITHIN_BOUNDS
+from oneleader.modelcheck.evidence.facts import Method, Proved, Refuted, Scope
+from oneleader.modelcheck.evidence.ledger import Ledger
+from oneleader.modelcheck.evidence.table import Answer, Table
 from oneleader.modelcheck.liveness.results import TimelyResult
-from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof, split_goal
+from oneleader.modelcheck.proof.explain.facts import describe_exclusion, state_recovery
+from oneleader.modelcheck.proof.trusted.encode.claims import MINORITY_CANNOT_ELECT
+from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
-from oneleader.modelcheck.search.verdict import Exploration, Result, Verdict
-from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.proof.trusted.scope import expand_size
+from oneleader.modelcheck.search.facts import state_verdicts, state_violations
+from oneleader.modelcheck.search.verdict import Exploration, Result, Verdict, attach_timely_results
 from oneleader.modelcheck.semantics.pace import Pace
+from oneleader.modelcheck.semantics.properties import STANDARD_TEXTS
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.report.model import Environment
+from oneleader.report.model import Coverage, DeploymentSection, Environment
 from oneleader.report.node_settings import Deployment
 from oneleader.report.phrases import Sizes
 from oneleader.report.subject import Cluster, Subject
@@ -25,6 +33,10 @@ SOMEBODY_LEADS = "somebody leads"
 
 The name contains a space, so it cannot clash with a declared property.
 """
+STANDARD_NAMES = (*STANDARD_TEXTS, MINORITY_CANNOT_ELECT, SOMEBODY_LEADS)
+NODE_FOLLOWS_SPEC = "node follows the spec"
+"""The row for a simulated node that deviates from its spec. It is in a table only if it is violated."""
+UNCOVERED = "the configuration is not covered"
 
 
 def add_leader_witness(protocol: Protocol) -> Protocol:
@@ -45,7 +57,7 @@ def remove_leader_witness(trace: Trace) -> Trace:
 
 @immutable
 class ProvedProperties:
-    """Properties that a certificate proves without bounds, for some sizes, a network and faults.
+    """One claim of a certificate, which a report words as a whole: some properties, sizes, a network and faults.
 
     `without` holds the faults of the spec that these properties assume not to happen.
     """
@@ -56,31 +68,11 @@ class ProvedProperties:
     faults: tuple[Fault, ...]
     without: frozenset[FaultKind] = frozenset()
 
-    def has_size(self, sizes: Sizes) -> bool:
-        return any(all(own in (None, size) for own, size in zip(proved, sizes, strict=True)) for proved in self.sizes)
-
-    def covers(self, model: Model) -> bool:
-        """Return whether the proof applies to every run of `model`."""
-        flags = (
-            (model.network.loss, self.network.loss),
-            (model.network.duplication, self.network.duplication),
-            (model.network.reordering, self.network.reordering),
-        )
-        known = {(fault.kind, fault.up_to, fault.of) for fault in self.faults}
-        faults = all((fault.kind, fault.up_to, fault.of) in known for fault in model.faults)
-        return self.has_size(model.sizes) and faults and all(in_proof or not in_model for in_model, in_proof in flags)
-
-
-@immutable
-class RefutedProperty:
-    """A property that some run of a model violates. `property` is empty if the failure has no property name, as when
-    initialization fails.
-    """
-
-    property: str
-    model: Model
-    reason: str
-    trace: Trace | None
+    @property
+    def facts(self) -> list[Proved]:
+        scopes = [Scope(sizes, self.network, self.faults) for sizes in self.sizes]
+        conditions = describe_exclusion(self.without)
+        return [Proved(name, scope, Method.INDUCTION, conditions) for name in self.properties for scope in scopes]
 
 
 @immutable
@@ -93,7 +85,7 @@ class Evidence:
         left_open: Descriptions of what the certificate does not prove.
         further: Violations that were found outside the checks.
         failed: Failures of the generated node in simulated runs that are not runs of the spec.
-        compared: The cells that the comparison of sizes has found violated.
+        compared: The violations for which the comparison of sizes would fail.
         guarantees: The guarantees of the runtime that the certificate proves.
         has_rewritten_counters: Whether the certificate's invariant is about a form of the spec without vote counters.
         uses_membership_theorem: Whether the certificate relies on the model of membership change.
@@ -110,9 +102,9 @@ class Evidence:
     verdicts: tuple[Verdict, ...] = ()
     proved: tuple[ProvedProperties, ...] = ()
     left_open: tuple[str, ...] = ()
-    further: tuple[RefutedProperty, ...] = ()
+    further: tuple[Refuted, ...] = ()
     failed: tuple[str, ...] = ()
-    compared: tuple[Cell, ...] = ()
+    compared: tuple[Refuted, ...] = ()
     recovery: tuple[RecoveryProof, ...] = ()
     guarantees: tuple[Guarantee, ...] = ()
     has_rewritten_counters: bool = False
@@ -152,40 +144,60 @@ class Evidence:
         return tuple(exploration for verdict in self.verdicts for exploration in verdict.generalize_explorations())
 
     @property
-    def refuted(self) -> tuple[RefutedProperty, ...]:
+    def refuted(self) -> tuple[Refuted, ...]:
         """The first counterexample of each violated property."""
-        by_property: dict[str, RefutedProperty] = {}
-        for violation in (*_list_check_violations(self), *self.further):
-            by_property.setdefault(violation.property, violation)
-        return tuple(by_property.values())
+        return _keep_first((*_list_check_violations(self), *self.further))
 
-    @property
-    def contradicted(self) -> tuple[RefutedProperty, ...]:
-        """The violations of properties that were also proved. These reveal a prover bug, so no proof is trusted."""
-        return tuple(
-            refuted
-            for refuted in self.refuted
-            if any(refuted.property in proved.properties and proved.covers(refuted.model) for proved in self.proved)
-            or any(_proof_covers(proof, refuted) for proof in self.recovery)
+    @cached_property
+    def ledger(self) -> Ledger:
+        """All facts, apart from the clauses that only the invariant has. Every verdict of a report comes from here."""
+        protocol = self.protocol
+        known = {*STANDARD_NAMES, *(claim.name for claim in protocol.properties)}
+        proofs = (
+            *(fact for claim in self.proved for fact in claim.facts),
+            *state_recovery(protocol, self.recovery, self.timely),
         )
+        any_size = Scope.of_spec(protocol, expand_size(protocol, None))
+        facts = (
+            *state_verdicts(attach_timely_results(self.verdicts, self.timely)),
+            *(fact for fact in proofs if fact.name in known),
+            *self.further,
+            *self.compared,
+            *(Refuted(NODE_FOLLOWS_SPEC, any_size, Method.SIMULATION, problem) for problem in self.failed),
+        )
+        return Ledger(protocol, facts)
+
+    @cached_property
+    def table(self) -> Table:
+        """The table, which requires an answer from each check that was run. A proof is optional."""
+        return self.ledger.tabulate(WITHIN_BOUNDS)
+
+    @cached_property
+    def contradicted(self) -> tuple[Refuted, ...]:
+        """The violations of properties that were also proved. These reveal a prover bug, so no proof is trusted."""
+        return _keep_first(self.ledger.contradictions) if self.proved or self.recovery else ()
 
     @property
     def believed(self) -> tuple[ProvedProperties, ...]:
         return () if self.contradicted else self.proved
 
 
-def _proof_covers(proof: RecoveryProof, refuted: RefutedProperty) -> bool:
-    size = refuted.model.sizes[0]
-    violation = None if refuted.trace is None else refuted.trace.violation
-    if violation is not None and violation.is_stall:  # A proof lets a timer fire at any time.
-        return False
-    return split_goal(proof.goal)[0] == refuted.property and (size >= 2 if proof.size is None else size == proof.size)
+def _keep_first(violations: Iterable[Refuted]) -> tuple[Refuted, ...]:
+    by_property: dict[str, Refuted] = {}
+    for violation in violations:
+        by_property.setdefault(violation.name, violation)
+    return tuple(by_property.values())
 
 
-def _list_check_violations(evidence: Evidence) -> Iterator[RefutedProperty]:
-    for exploration in evidence.explorations:
-        if exploration.answer is not Answer.VIOLATED:
-            continue
-        names = [result.name for result in exploration.properties if result.result is Result.VIOLATED]
-        for name in names or [""]:
-            yield RefutedProperty(name, exploration.model, exploration.reason, exploration.trace)
+def _list_check_violations(evidence: Evidence) -> Iterator[Refuted]:
+    """Yield the violations in a report's words, in which a failure may have no property and a reason has no size."""
+    for search in (search for search in evidence.explorations if search.answer is Answer.VIOLATED):
+        has_name = any(result.result is Result.VIOLATED for result in search.properties)
+        for fact in state_violations(search):
+            yield replace(fact, name=fact.name if has_name else "", reason=search.reason)
+
+
+def require_coverage(table: Table, deployment: DeploymentSection | None) -> Table:
+    """Return the table of a report that is also asked about a configuration, which stays open if it is not covered."""
+    is_open = deployment is not None and deployment.coverage is Coverage.NONE
+    return replace(table, unfinished=(*table.unfinished, UNCOVERED)) if is_open else table

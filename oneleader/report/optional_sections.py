@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import importlib.util
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from oneleader.modelcheck.evidence.table import Answer, Cell
+from oneleader.modelcheck.evidence.facts import Method, Refuted, Scope
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.trace_validation.monitor import PropertyViolatedError, list_unchecked_properties
-from oneleader.report.evidence import RefutedProperty
 from oneleader.report.model import ComparisonSection, Row, StepDuration
 from oneleader.report.model import SimulationSection as SimulatedPart
 from oneleader.report.mutations import MutationResults
@@ -46,26 +47,29 @@ class Extras:
     simulation_options: tuple[str, ...] = ()
 
 
-def iter_violations(extras: Extras) -> Iterator[RefutedProperty]:
+def iter_violations(extras: Extras) -> Iterator[Refuted]:
     """Yield the violations that the comparison and the simulation found."""
     if extras.comparison is not None:
         for size in extras.comparison.of_sizes:
-            if size.explored.answer is Answer.VIOLATED and size.violation is None:
-                yield RefutedProperty(size.violated_in_trial, size.model, size.explored.reason, None)
+            if size.answer is Answer.VIOLATED and size.violation is None:
+                yield replace(
+                    size.violations[0], name=size.violated_in_trial, scope=Scope.of_model(size.model), run=None
+                )
     failure = extras.simulation.wrong if extras.simulation is not None else None
     if failure is not None and failure.trace is not None:
         problem = failure.run.problem
         name = problem.item.name if isinstance(problem, PropertyViolatedError) else ""
-        yield RefutedProperty(name, failure.trace.model, f"{problem}, in a simulated run", failure.trace)
+        scope = Scope.of_model(failure.trace.model)
+        yield Refuted(name, scope, Method.SIMULATION, f"{problem}, in a simulated run", failure.trace)
 
 
-def list_violated_cells(extras: Extras) -> tuple[Cell, ...]:
-    """Return the cells for which `compare` itself would fail."""
+def list_compared_violations(extras: Extras) -> tuple[Refuted, ...]:
+    """Return the violations for which `compare` itself would fail."""
     if extras.comparison is None:
         return ()
-    from oneleader.sizing.compare.verdict import tabulate_comparison
+    from oneleader.sizing.compare.verdict import collect_facts
 
-    return tuple(tabulate_comparison(extras.comparison).violations)
+    return tuple(collect_facts(extras.comparison).violations)
 
 
 def list_simulation_failures(extras: Extras) -> tuple[str, ...]:

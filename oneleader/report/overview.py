@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Sequence
 
-from oneleader.modelcheck.evidence.table import NO_DEAD_CODE, Mark, Size, Table
+from oneleader.modelcheck.evidence.facts import Size
+from oneleader.modelcheck.evidence.table import NO_DEAD_CODE, Mark, Table
 from oneleader.modelcheck.render.verdict_table import NOT_CHECKED
 from oneleader.modelcheck.semantics.properties import FAILURE
-from oneleader.report.evidence import SOMEBODY_LEADS
+from oneleader.report.evidence import NODE_FOLLOWS_SPEC, SOMEBODY_LEADS, UNCOVERED
 from oneleader.report.model import Overview, OverviewRow, Text, state
 from oneleader.report.phrases import describe_sizes, join_statements
-from oneleader.report.table import NODE_FOLLOWS_SPEC, UNCOVERED
 from oneleader.spec.protocol import PropertyKind, Protocol
 
 MAX_NAMES = 5

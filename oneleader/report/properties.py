@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from typing import NamedTuple, assert_never
 
+from oneleader.modelcheck.evidence.facts import Refuted
 from oneleader.modelcheck.evidence.table import Mark, Table
 from oneleader.modelcheck.liveness.models.bounded_response_model import has_stricter_timing
 from oneleader.modelcheck.liveness.results import LeadsToResult
@@ -12,7 +13,7 @@ from oneleader.modelcheck.proof.trusted.recovery.schedule import split_goal
 from oneleader.modelcheck.search.verdict import STANDARD, Exploration, PropertyResult, Result, collect_needs
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.report.environment import describe_pace
-from oneleader.report.evidence import SOMEBODY_LEADS, Evidence, RefutedProperty
+from oneleader.report.evidence import SOMEBODY_LEADS, STANDARD_NAMES, Evidence
 from oneleader.report.model import PropertyRow, Statement, Text, state
 from oneleader.report.phrases import (
     Sizes,
@@ -24,7 +25,6 @@ from oneleader.report.phrases import (
     join_statements,
     quote_names,
 )
-from oneleader.report.table import STANDARD_NAMES
 from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import LIVENESS_KINDS, Property, PropertyKind, Protocol
 
@@ -57,7 +57,7 @@ def build_rows(evidence: Evidence, describe: Callable[[str], PropertyVerdict]) -
     known = {
         *(result.name for item in evidence.explorations for result in item.properties),
         *(name for item in evidence.believed for name in item.properties),
-        *(item.property for item in evidence.refuted if item.property),
+        *(item.name for item in evidence.refuted if item.name),
     }
     standard = [name for name in STANDARD_NAMES if name in known and name not in declared]
     standard.sort(key=lambda name: name == FAILURE)  # the runtime error check comes last
@@ -196,7 +196,7 @@ def _remark_on_checked_sizes(evidence: Evidence, table: Table, name: str) -> tup
 
 
 def describe_refutation(evidence: Evidence, name: str) -> PropertyVerdict | None:
-    refuted = next((item for item in evidence.refuted if item.property == name), None)
+    refuted = next((item for item in evidence.refuted if item.name == name), None)
     if refuted is None:
         return None
     return PropertyVerdict(Result.VIOLATED.value, _describe_violation_scope(evidence.protocol, refuted))
@@ -235,11 +235,11 @@ def describe_searches(
     return PropertyVerdict(result.value, scope, remarks)
 
 
-def _describe_violation_scope(protocol: Protocol, refuted: RefutedProperty) -> Text:
-    sizes = describe_sizes(protocol, [refuted.model.sizes])
-    if refuted.trace is None:
+def _describe_violation_scope(protocol: Protocol, refuted: Refuted) -> Text:
+    sizes = describe_sizes(protocol, [refuted.scope.sizes])
+    if refuted.run is None:
         return sizes
-    return state("remark.after_steps", sizes=sizes, steps=describe_count(len(refuted.trace), "step"))
+    return state("remark.after_steps", sizes=sizes, steps=describe_count(len(refuted.run), "step"))
 
 
 def _list_caveats(

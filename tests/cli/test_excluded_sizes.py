@@ -12,7 +12,7 @@ import pytest
 from oneleader import api
 from oneleader.api.vetting import vet
 from oneleader.modelcheck.base.run import make_plain_run
-from oneleader.modelcheck.proof.explain.counterexamples import list_shallow_checks
+from oneleader.modelcheck.decide.derived_checks import list_shallow_checks
 from oneleader.modelcheck.proof.search.default_sizes import choose_proof_sizes
 from oneleader.modelcheck.render.next_steps import format_size_assumption
 from oneleader.modelcheck.search.models import list_sizes

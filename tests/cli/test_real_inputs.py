@@ -9,7 +9,7 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.analysis import number_bounds
 from oneleader.modelcheck.base.run import DEFAULT_RUN
-from oneleader.modelcheck.proof.explain import large_literals
+from oneleader.modelcheck.decide import large_literals
 from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.search.attempts import make_unattempted_proof
 from oneleader.modelcheck.search.models import build_models

@@ -15,26 +15,23 @@ from oneleader.cli.nodes import run_node
 from oneleader.modelcheck.base import jobs
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.base.store import earlier_runs
+from oneleader.modelcheck.decide import refutation
+from oneleader.modelcheck.decide.known_runs import find_run, keep_run
+from oneleader.modelcheck.decide.run_files import InvalidViolationError, replay_violation, write_violation
+from oneleader.modelcheck.evidence.facts import Open
 from oneleader.modelcheck.proof import prove
-from oneleader.modelcheck.proof.explain import counterexamples
-from oneleader.modelcheck.proof.explain.saved_violations import (
-    InvalidViolationError,
-    load_violation,
-    replay_violation,
-    save_violation,
-    write_violation,
-)
 from oneleader.modelcheck.proof.search.guarantees import prove as guarantees
 from oneleader.modelcheck.proof.trusted.certificate.manifest import read_manifest
 from oneleader.modelcheck.search.schedule.stages import safety
 from oneleader.report import certificates
-from oneleader.report.certificates import read_records
+from oneleader.report.certificates import state_sizes
 from oneleader.report.html import render_page
 from oneleader.report.verify import parse_report
 from oneleader.sizing.compare import trial_job
 from tests.compiler import needs_compiler
 from tests.modelcheck.proof.trusted.runtime_models.guarantees_support import decide_guarantees
 from tests.support.commands import run_cli
+from tests.support.known_runs import find_unsafe_run
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
@@ -120,7 +117,7 @@ def test_commands_agree_in_any_order(text, statuses, safety, order):
 def test_report_comes_first_and_is_verified_without_the_prover(text, monkeypatch):
     parts = () if text == LATE_BUG else ("--with", "comparison")
     assert run_on(text, "report", *COMMANDS["report"], *parts).returncode == (text == LATE_BUG)
-    monkeypatch.delattr(prove, "run_strategies")
+    monkeypatch.delattr(prove, "open_task")
     assert run_cli("report", "--check", "report.html").returncode == 0
     received = parse_report(Path("report.html").read_text())
     if text == LATE_BUG:
@@ -142,16 +139,16 @@ def test_violation_that_the_prover_found_reaches_the_commands_that_do_not_prove(
 
 def test_violation_that_check_found_with_other_bounds_reaches_the_commands_that_search_less():
     assert run_on(LATE_BUG, "check", "--faults", "disk loss").returncode == 1
-    assert load_violation(api.parse(LATE_BUG), [None], DEFAULT_RUN) is None
+    assert find_unsafe_run(api.parse(LATE_BUG)) is None
     assert run_on(LATE_BUG, "check", "--within", "3 nodes, term <= 2").returncode == 1
-    assert load_violation(api.parse(LATE_BUG), [None], DEFAULT_RUN) is not None
+    assert find_unsafe_run(api.parse(LATE_BUG)) is not None
     assert run_on(LATE_BUG, "generate", "--out", "elector").returncode == 1
     assert not Path("elector").exists()
 
 
 def test_dead_end_that_check_found_with_another_size_reaches_the_other_commands():
     assert run_on(STUCK_PAIR, "check", "--within", "2 nodes, term <= 1").returncode == 1
-    assert load_violation(api.parse(STUCK_PAIR), [None], DEFAULT_RUN) is None
+    assert find_unsafe_run(api.parse(STUCK_PAIR)) is None
     assert run_on(STUCK_PAIR, "generate", "--out", "elector").returncode == 1
     assert run_on(STUCK_PAIR, "prove", "--nodes", "2", "--no-search").returncode == 1
     assert run_on(STUCK_PAIR, "prove", "--nodes", "3", "--no-search").returncode != 1
@@ -196,7 +193,7 @@ def test_csv_has_no_figure_for_an_unknown_availability():
 def test_missed_deadline_with_the_users_network_is_not_stored():
     text = CORRECT + "recovers soon within 3 s: exists n in node: n.role == leader\n"
     assert api.check(api.parse(text), round_trips="5 s").exit_status == 1
-    assert load_violation(api.parse(text), [None], DEFAULT_RUN, with_liveness=True) is None
+    assert find_run(api.parse(text), DEFAULT_RUN) is None
 
 
 def test_cached_node_is_refused_once_a_violation_is_known(monkeypatch, tmp_path):
@@ -214,16 +211,16 @@ def test_interrupt_while_a_violation_is_stored_keeps_the_verdict(monkeypatch):
     def interrupt(*_):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("oneleader.api.checking.save_violation", interrupt)
+    monkeypatch.setattr("oneleader.modelcheck.decide.known_runs.keep_run", interrupt)
     assert run_on(LATE_BUG, "check", "--within", "3 nodes, term <= 2").returncode == 1
 
 
 def test_run_with_other_faults_does_not_replace_a_stored_violation():
     protocol = api.parse(LATE_BUG)
     for options in ({"within": "3 nodes, term <= 2"}, {"faults": "disk loss"}):
-        save_violation(protocol, api.check(protocol, **options).counterexample.trace, DEFAULT_RUN)
-        assert load_violation(protocol, [3], DEFAULT_RUN) is not None
-    assert load_violation(protocol, [4], DEFAULT_RUN) is None
+        keep_run(protocol, api.check(protocol, **options).counterexample.trace, DEFAULT_RUN)
+        assert find_unsafe_run(protocol, 3) is not None
+    assert find_unsafe_run(protocol, 4) is None
 
 
 def test_certificate_that_omits_a_group_of_properties_proves_no_size():
@@ -236,7 +233,8 @@ safety small without restart: count < 1000
 check quick: 3 nodes, count <= 1
 """)
     api.prove(protocol, sizes=[3], search=False, search_seconds=2, jobs=1).write_certificate("certificate")
-    assert read_records(read_manifest(Path("certificate")), protocol, [3])[3].obstacle
+    facts = state_sizes(read_manifest(Path("certificate")), protocol, [3])
+    assert facts and all(isinstance(fact, Open) for fact in facts)
 
 
 def test_run_with_other_faults_does_not_refute_a_spec():
@@ -255,19 +253,21 @@ def test_comment_repeats_no_search_and_moves_the_lines(monkeypatch):
         sizes = json.loads(run_on(text, "compare", *COMMANDS["compare"]).stdout)["sizes"]
         return [line for _, line in verdict.coverage.missing], sizes
 
-    monkeypatch.setattr("oneleader.api.checking.judge_coverage", lambda _spec, _check, verdict, _: verdict)
+    monkeypatch.setattr(
+        "oneleader.modelcheck.decide.search_plans.judge_coverage", lambda _spec, _check, verdict, _: verdict
+    )
     # The dead code, whose line this test follows, would end the proof.
-    monkeypatch.setattr(counterexamples, "judge_finished_check", lambda verdict, *_: (verdict, None))
+    monkeypatch.setattr(refutation, "judge_finished_check", lambda verdict, *_: (verdict, None))
     assert run_on(text, "prove", "--nodes", "3,any").returncode == 0
     (line,), sizes = answer(text)
     assert sizes[0]["proof"]["status"] == "proved"
-    for module, name in ((safety, "choose_engine"), (prove, "run_strategies"), (trial_job, "start_workers")):
+    for module, name in ((safety, "choose_engine"), (prove, "open_task"), (trial_job, "start_workers")):
         monkeypatch.delattr(module, name)
     assert answer("# A comment.\n\n" + text) == ([line + 2], sizes)
 
 
 def test_report_limits_its_recovery_proofs(monkeypatch):
-    monkeypatch.setattr(certificates, "share_proof", shared := Mock())
+    monkeypatch.setattr(certificates, "enter_proof", shared := Mock())
     assert run_on(CORRECT, "report", *COMMANDS["report"], "--recovery-time", "0").returncode == 2
     assert run_on(CORRECT, "report", *COMMANDS["report"], "--recovery-time", "1e-9").returncode == 0
     proof = shared.call_args.args[1]

@@ -16,6 +16,7 @@ from oneleader.cli.checking import check
 from oneleader.cli.nodes import upgrade
 from oneleader.cli.reporting import build, report
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.decide.time_limit import TimeLimit
 from oneleader.modelcheck.evidence.table import Mark
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.render.interim import describe_known_sizes
@@ -23,7 +24,6 @@ from oneleader.modelcheck.search.random_runs import timely_runs
 from oneleader.modelcheck.search.schedule import attempts, conclusions
 from oneleader.modelcheck.search.schedule.stages import walks
 from oneleader.report.checker import Checker
-from oneleader.report.time_limit import TimeLimit
 from oneleader.report.verify import parse_report
 from tests.cli.elections import SOUND
 from tests.compiler import needs_compiler

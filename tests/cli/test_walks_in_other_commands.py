@@ -94,9 +94,9 @@ def test_generate_refuses_or_warns(spec, tmp_path):
 
 def test_refusal_says_how_to_exclude_an_undeclared_size():
     refusal = vet(api.parse(TWO_VOTES), "my.elect", make_plain_run(1))
-    assert [cell.size for cell in refusal.table.violations] == [(5,)]
+    assert [fact.scope.sizes for fact in refusal.violations] == [(5,)]
     (assumption,) = re.findall("`(assume .*)`", refusal.problem)
-    assert not vet(api.parse(f"{TWO_VOTES}{assumption}\n"), "my.elect", make_plain_run(1)).table.violations
+    assert not vet(api.parse(f"{TWO_VOTES}{assumption}\n"), "my.elect", make_plain_run(1)).violations
 
 
 def test_generate_walks_in_a_deployed_size_that_the_default_walks_skip(tmp_path):

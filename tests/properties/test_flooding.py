@@ -20,12 +20,12 @@ from oneleader.modelcheck.native.bindings.engine import compile_tiered
 from oneleader.modelcheck.native.compilation import build
 from oneleader.modelcheck.native.generation.partial_order import TOO_MUCH
 from oneleader.modelcheck.native.partial_order.flooded import emit_floodable, flood
-from oneleader.modelcheck.proof.explain.saved_violations import drop_liveness
 from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
 from oneleader.modelcheck.search.random_runs.walks import find_walk_violation
 from oneleader.modelcheck.search.safety.flooded_search import search_flooded
 from oneleader.modelcheck.search.schedule.checks import Options, plan_models, run_check
+from oneleader.modelcheck.semantics.properties import drop_liveness
 from tests.compiler import needs_compiler
 from tests.paths import ROOT
 from tests.properties.engines_support import drawn, referred

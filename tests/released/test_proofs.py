@@ -8,13 +8,13 @@ from msgspec.structs import replace
 
 from oneleader import api
 from oneleader.cli.reporting.verify import _is_same_spec
+from oneleader.modelcheck.decide.time_limit import TimeLimit
 from oneleader.modelcheck.search.options import EngineOptions
 from oneleader.modelcheck.search.schedule.plan import MODEL_BY_MODEL
 from oneleader.modelcheck.traces.shrink import Shrinker
 from oneleader.report import checker, evidence
 from oneleader.report.html import render_page
 from oneleader.report.model import Fact
-from oneleader.report.time_limit import TimeLimit
 from oneleader.report.verify import ASSET, TOTAL_SECONDS, parse_report
 from oneleader.spec.source import Source
 from tests.modelcheck.proof.trusted.certificate.write_support import changed
@@ -200,7 +200,7 @@ def test_released_counterexample_is_verified_without_a_search_for_the_shortest_r
 
 def test_released_violation_is_verified_although_another_plan_finds_another_one_first(monkeypatch, tmp_path):
     def find_another_property(evidence):
-        return (replace_fields(item, property="token_never_goes_backwards") for item in list_violations(evidence))
+        return (replace_fields(item, name="token_never_goes_backwards") for item in list_violations(evidence))
 
     def apply(limit, plan):
         monkeypatch.setattr(

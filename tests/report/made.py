@@ -20,7 +20,6 @@ from oneleader.report import claims, properties
 from oneleader.report.evidence import Evidence, ProvedProperties
 from oneleader.report.model import NodeSettings, PropertyRow, QuotableClaim
 from oneleader.report.node_settings import Deployment, resolve_deployment
-from oneleader.report.table import tabulate_evidence
 from oneleader.spec.protocol import FaultKind, Protocol
 from oneleader.spec.typechecking.typecheck import load
 from tests.paths import ROOT
@@ -101,8 +100,8 @@ def without(proof: ProvedProperties, *kinds: FaultKind) -> ProvedProperties:
 
 
 def build_claims(evidence: Evidence, version: str) -> tuple[QuotableClaim, ...]:
-    return claims.build_claims(evidence, tabulate_evidence(evidence), version)
+    return claims.build_claims(evidence, evidence.table, version)
 
 
 def list_property_results(evidence: Evidence) -> tuple[PropertyRow, ...]:
-    return properties.list_property_results(evidence, tabulate_evidence(evidence))
+    return properties.list_property_results(evidence, evidence.table)

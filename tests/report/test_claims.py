@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.evidence.facts import Method, Refuted, Scope
 from oneleader.modelcheck.evidence.outcome import Status
-from oneleader.modelcheck.evidence.table import Cell, Mark
 from oneleader.modelcheck.liveness.models.needs import Need
 from oneleader.modelcheck.liveness.results import BoundedResponseResult, Reason
 from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, RecoveryProof, Round, Strategy
@@ -526,6 +526,6 @@ def test_one_leader_at_a_time_is_disclaimed_if_its_check_omits_a_fault(omitted: 
 
 
 def test_failure_of_the_comparison_refutes_a_proved_spec() -> None:
-    failed = Cell("fault_tolerance", (3,), Mark.VIOLATED, reason="some simulated elections found no leader")
+    failed = Refuted("fault_tolerance", Scope.of_spec(RAFT, (3,)), Method.FAULT_SCENARIOS, "some found no leader")
     evidence = Evidence(RAFT, proved=(make_proved_properties(RAFT, (None,)),), compared=(failed,))
     assert [claim.standing for claim in build_claims(evidence, "1")] == [ClaimStatus.REFUTED, ClaimStatus.PROVED]

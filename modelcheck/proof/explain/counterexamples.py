@@ -12,8 +12,8 @@ from oneleader.modelcheck.base.cpu_budget import CpuBudget
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.base.store.earlier_runs import is_reuse_enabled
-from oneleader.modelcheck.evidence.outcome import Limits, raise_if_interrupted
-from oneleader.modelcheck.evidence.table import NO_DEAD_CODE, Answer
+from oneleader.modelcheck.evidence.outcome import raise_if_interrupted
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.search.attempts import ProofOptions, make_unattempted_proof
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration
@@ -22,28 +22,17 @@ from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.obligations import build_invariant, build_obligations, list_state_goals
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.scope import (
-    MAX_SIZE,
     describe_sizes,
-    expand_size,
-    find_singleton_kinds,
     resolve_assumptions,
 )
-from oneleader.modelcheck.search.advice.vacuity import describe_unreached
-from oneleader.modelcheck.search.models import DERIVED_CHECK
-from oneleader.modelcheck.search.options import EngineOptions, Options, build_default_options, has_own_assumptions
-from oneleader.modelcheck.search.schedule.evidence import Evidence
+from oneleader.modelcheck.search.options import EngineOptions, Options, build_default_options
 from oneleader.modelcheck.search.verdict import Result, Verdict
-from oneleader.modelcheck.semantics.initial_states import describe_cluster, is_size_allowed
+from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.spec.analysis.input_flow import find_nat_parameters
-from oneleader.spec.analysis.intervals import initial_interval
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import LIVENESS_KINDS, Bound, Check, Protocol, Row
-from oneleader.spec.types import is_nat
+from oneleader.spec.protocol import LIVENESS_KINDS, Check, Protocol, Row
 
-DERIVED_CHECK_SIZE, DERIVED_CHECK_HEADROOM = 3, 2
-"""The number of processes in the check for a spec that has none, and how far its numbers may rise."""
 MIN_CTI_SECONDS = 3.0
 """The time for drawing a counterexample to induction, even if the searches have used up theirs."""
 CTI_SIZE = 3
@@ -131,13 +120,13 @@ class FailedProof:
     """An incomplete proof, and the ways to explain it. The searches for a violation share `deadline` and `budget`."""
 
     def __init__(self, proof: Proof, options: ProofOptions) -> None:
-        self._proof = proof
-        self._options = options
+        self.proof = proof
+        self.options = options
         self.overtime_seconds = options.overtime_seconds
-        self._check_seconds = min(budgets.COUNTEREXAMPLE_SEARCH_SECONDS, options.search_seconds)
+        self.check_seconds = min(budgets.COUNTEREXAMPLE_SEARCH_SECONDS, options.search_seconds)
         # The proof may assume a weaker network, on which a violation would not refute the spec.
         network = resolve_assumptions(proof.original, options.network, options.faults).network
-        self._requested = replace(proof, network=network)
+        self.requested = replace(proof, network=network)
         sizes = [size for part in proof.parts for size in part.sizes]
         self.open_fixed_size = next((size.size for size in sizes if not size.proved and size.size is not None), None)
         now = time.monotonic()
@@ -151,138 +140,12 @@ class FailedProof:
         """Return the deadline for drawing a counterexample to induction."""
         return max(self.deadline + self.overtime_seconds, time.monotonic() + MIN_CTI_SECONDS)
 
-    def run_checks(self, run: RunContext) -> ProofFailure | Reason:
-        violation = explore_requested_sizes(self._requested, self._options.sizes, self._check_seconds, run)
-        return violation or Reason.INCONCLUSIVE
-
-    def run_larger_checks(self, run: RunContext) -> ProofFailure | Reason:
-        """Run the first check with each bound raised by one, and then all checks with one more process.
-
-        A stale reply, for example, needs a second round.
-        """
-        spec, sizes = self._proof.original, self._options.sizes
-        checks = [*map(raise_every_bound, spec.checks[:1]), *list_larger_checks(spec, sizes)]
-        checks = [check for check in checks if check not in spec.checks]
-        seconds = self._check_seconds / max(len(checks), 1)  # Together they take no longer than one original check.
-        return explore_requested_sizes(self._requested, sizes, seconds, run, checks) or Reason.INCONCLUSIVE
-
     def run_bounded_search(self, run: RunContext) -> ProofFailure | Reason:
-        return _run_bounded_search(self._requested, self.open_fixed_size, run) or Reason.INCONCLUSIVE
+        return _run_bounded_search(self.requested, self.open_fixed_size, run) or Reason.INCONCLUSIVE
 
     def find_cti(self, run: RunContext) -> ProofFailure | Reason:
         """Return a counterexample to induction for some fixed size, if there is one."""
-        return next(filter(None, (_find_cti(part, run) for part in self._proof.parts)), Reason.INCONCLUSIVE)
-
-
-def list_larger_checks(protocol: Protocol, requested: Sequence[int | None]) -> list[Check]:
-    """Return the spec's checks with one more process each, up to the largest requested size.
-
-    A violation with 4 nodes is irrelevant to a user who asks about 3.
-    """
-    larger = [enlarge_check(protocol, check) for check in protocol.checks]
-    largest = MAX_SIZE if None in requested else max(size for size in requested if size is not None)
-    return [check for check in larger if all(max(row.sizes[0]) <= largest for row in check.rows)]
-
-
-def list_shallow_checks(protocol: Protocol, requested: Sequence[int | None]) -> list[Check]:
-    """Return the first of `list_larger_checks`, unless one of the spec's own checks has as many processes.
-
-    A spec without checks gets a derived one.
-    """
-    if not protocol.checks:
-        return [derive_check(protocol, max(size or MAX_SIZE for size in requested))]
-    checked = {sizes for check in protocol.checks for row in check.rows for sizes in row.sizes}
-    first = list_larger_checks(protocol, requested)[:1]
-    return [check for check in first if not checked.issuperset(row.sizes[0] for row in check.rows)]
-
-
-def drop_larger_sizes(checks: Sequence[Check], requested: Sequence[int | None]) -> list[Check]:
-    """Return the checks without the clusters that are larger than every requested size."""
-    largest = max(size or math.inf for size in requested)
-
-    def restrict(check: Check) -> Check:
-        rows = (replace(row, sizes=tuple(sizes for sizes in row.sizes if max(sizes) <= largest)) for row in check.rows)
-        return replace(check, rows=tuple(row for row in rows if row.sizes))
-
-    return [check for check in map(restrict, checks) if check.rows]
-
-
-def derive_check(protocol: Protocol, largest: int = MAX_SIZE) -> Check:
-    """Return a check in which every `nat` stays close to its initial value.
-
-    It has the same number of processes of each type: the allowed one up to `largest` that is closest to the usual one.
-    """
-    numbers = sorted(range(largest, 0, -1), key=lambda number: abs(number - DERIVED_CHECK_SIZE))
-    size = next((n for n in numbers if is_size_allowed(protocol, (n,) * len(protocol.kinds))), numbers[0])
-    bounds = tuple(
-        Bound(kind.name, variable.name, initial_interval(variable)[1] + DERIVED_CHECK_HEADROOM)
-        for kind in protocol.kinds
-        for variable in kind.variables
-        if is_nat(variable.type)
-    )
-    bounds += tuple(Bound(*place, DERIVED_CHECK_HEADROOM) for place in find_nat_parameters(protocol))
-    return Check(DERIVED_CHECK, (Row(((size,) * len(protocol.kinds),), bounds, None),))
-
-
-def enlarge_check(protocol: Protocol, check: Check) -> Check:
-    """Return `check` at its largest size plus one process of each type that is not a singleton.
-
-    Some quorum bugs appear with 4 nodes but not with 3.
-    """
-    single = find_singleton_kinds(protocol)
-    kinds = [kind.name for kind in protocol.kinds]
-
-    def enlarge_row(row: Row) -> Row:
-        largest = max(row.sizes, key=sum)
-        sizes = tuple(n if kind in single else n + 1 for kind, n in zip(kinds, largest, strict=True))
-        return replace(row, sizes=(sizes,))
-
-    return replace(check, rows=tuple(map(enlarge_row, check.rows)))
-
-
-def raise_every_bound(check: Check) -> Check:
-    """Return `check` with room for one more term, round and so on."""
-
-    def raise_bounds(row: Row) -> Row:
-        return replace(row, bounds=tuple(replace(bound, limit=bound.limit + 1) for bound in row.bounds))
-
-    return replace(check, rows=tuple(map(raise_bounds, check.rows)))
-
-
-def judge_premises(
-    protocol: Protocol, options: ProofOptions, run: RunContext
-) -> tuple[ProofFailure | None, tuple[str, ...]]:
-    """Return a premise that none of the spec's checks meets, or else warnings about those that some do not meet."""
-    from oneleader.modelcheck.search.advice.premises import find_unmet_premises
-    from oneleader.modelcheck.search.schedule.checks import plan_models
-
-    search = Options(Limits(threads=run.jobs, run=run), network=options.network, faults=options.faults)
-    try:
-        checks = drop_larger_sizes(protocol.checks, options.sizes)
-        models = [model for check in checks for model in plan_models(protocol, check, search)]
-    except SpecError:
-        return None, ()
-    unmet = find_unmet_premises(models, search, budgets.PREMISE_SECONDS)
-    is_whole = tuple(checks) == protocol.checks and has_own_assumptions(protocol, search)
-    if is_whole and (item := next((item for item in unmet if item.is_certain), None)):
-        reason = f"vacuous: {item.describe()}"
-        return ProofFailure(None, reason, True, (item.premise.name,), sizes=models[-1].sizes, is_vacuity=True), ()
-    return None, tuple(f"the proof may be vacuous, because {item.describe()}" for item in unmet if item.clusters)
-
-
-def _is_refuted(verdict: Verdict) -> bool:
-    return any(exploration.answer is Answer.VIOLATED for exploration in verdict.explorations)
-
-
-def list_clusters(protocol: Protocol, requested: Sequence[int | None]) -> tuple[tuple[int, ...], ...] | None:
-    """Return the numbers of processes for each requested size, or None if any size is requested."""
-    if None in requested:
-        return None
-    return tuple(tuple(n or 0 for n in expand_size(protocol, size)) for size in sorted(n or 0 for n in requested))
-
-
-def resize_check(check: Check, clusters: tuple[tuple[int, ...], ...]) -> Check:
-    return replace(check, rows=tuple(dict.fromkeys(replace(row, sizes=clusters) for row in check.rows)))
+        return next(filter(None, (_find_cti(part, run) for part in self.proof.parts)), Reason.INCONCLUSIVE)
 
 
 def claims_liveness(proof: Proof, check: Check) -> bool:
@@ -313,45 +176,6 @@ def find_failure(verdict: Verdict) -> ProofFailure | None:
     return None
 
 
-def judge_finished_check(verdict: Verdict, check: Check, options: Options) -> tuple[Verdict, ProofFailure | None]:
-    """Complete the coverage of one of the spec's checks as `check` does, and return the failure if it is vacuous."""
-    from oneleader.modelcheck.search.advice.coverage_gaps import judge_coverage
-    from oneleader.modelcheck.search.random_runs.witnesses import complete_coverage
-
-    brief = options.with_run(options.run.within_cpu(budgets.PREFLIGHT_CHECK_SECONDS))
-    verdict = judge_coverage(verdict.protocol, check, complete_coverage(verdict, check, brief), options)
-    if verdict.answer is not Answer.VIOLATED or _is_refuted(verdict):
-        return verdict, find_failure(verdict)
-    names = (*verdict.coverage.unwitnessed, *([NO_DEAD_CODE] if verdict.coverage.missing else []))
-    sizes = verdict.explorations[0].model.sizes
-    return verdict, ProofFailure(
-        None, f"vacuous: {describe_unreached(verdict)}", True, names, sizes=sizes, is_vacuity=True
-    )
-
-
-def explore_requested_sizes(
-    proof: Proof,
-    requested: Sequence[int | None],
-    seconds: float,
-    run: RunContext,
-    checks: Sequence[Check] | None = None,
-    on_verdict: Callable[[Verdict], None] | None = None,
-    evidence: Sequence[Evidence] = (),
-) -> ProofFailure | None:
-    """Run `checks` as `explore_checks` does, but return only a violation with one of the requested sizes.
-
-    A check that fails with another size runs again with the requested ones, because most bugs affect many sizes.
-    """
-    clusters = list_clusters(proof.original, requested)
-    for check in proof.original.checks if checks is None else checks:
-        violation = explore_checks(proof, seconds, run, [check], on_verdict, evidence=evidence)
-        if violation is not None and clusters is not None and not violation.is_about(clusters):
-            violation = explore_checks(proof, seconds, run, [resize_check(check, clusters)])
-        if violation is not None:
-            return violation
-    return None
-
-
 def explore_checks(
     proof: Proof,
     seconds: float,
@@ -360,13 +184,12 @@ def explore_checks(
     on_verdict: Callable[[Verdict], None] | None = None,
     only: frozenset[str] | None = None,
     max_states: int = 0,
-    evidence: Sequence[Evidence] = (),
 ) -> ProofFailure | None:
-    """Run `checks` (by default the spec's own) with `seconds` of CPU time per model, and return the first violation.
+    """Test a guess of the prover, such as a further clause or a rewritten spec, and return its first violation.
 
-    Each verdict is passed to `on_verdict`. If `only` is given, it names the properties to check.
-    With `max_states`, the searches are shallow and check only safety. What the `evidence` answers is not searched.
-    Raises like `run.check`.
+    No verdict depends on this. Each model of `checks` (by default the spec's own) has `seconds` of CPU time, and each
+    result is passed to `on_verdict`. If `only` is given, it names the properties to check. With `max_states`, the
+    searches are shallow and check only safety. Raises like `run.check`.
     """
     # Importing the search engines takes half a second, and not every proof needs them.
     from oneleader.modelcheck.search.safety.engines import EngineUnavailableError
@@ -387,12 +210,10 @@ def explore_checks(
                 options,
                 reuse=is_reuse_enabled(),
                 model_seconds=seconds,
-                evidence=evidence,
                 plan=CHEAPEST_FIRST,
             )
             failure = find_failure(verdict)
             if on_verdict is not None:
-                verdict, failure = judge_finished_check(verdict, check, options)
                 on_verdict(verdict)
         except EngineUnavailableError, SpecError:
             return None

@@ -1,82 +1,92 @@
-"""Fill the table of properties against sizes with the prover's results."""
+"""State the prover's results as facts."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from dataclasses import replace
+from collections.abc import Iterable, Iterator, Sequence
 
-from oneleader.modelcheck.evidence.table import Answer, Cell, Mark, Table, merge_tables
+from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Proved, Refuted, Scope, choose_method
 from oneleader.modelcheck.liveness.models.needs import describe_needs
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.proof.explain.counterexamples import ProofFailure
 from oneleader.modelcheck.proof.explain.findings import list_proved_names
-from oneleader.modelcheck.proof.trusted.answers import PROVED, UNKNOWN, VIOLATED
 from oneleader.modelcheck.proof.trusted.recovery.claims import describe_inputs
-from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS, split_goal
+from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS, RecoveryProof, split_goal
 from oneleader.modelcheck.proof.trusted.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.trusted.scope import expand_size
+from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProof
 from oneleader.modelcheck.proof.trusted.statements import extract_claim_names, format_fault_kinds
-from oneleader.modelcheck.search.facts import tabulate_checks
-from oneleader.modelcheck.search.verdict import Verdict, collect_needs
-from oneleader.modelcheck.semantics.properties import FAILURE
-from oneleader.spec.protocol import Protocol
+from oneleader.modelcheck.search.verdict import collect_needs
+from oneleader.spec.immutable import immutable
+from oneleader.spec.protocol import FaultKind, Protocol
 
-ANSWERS = {Answer.HOLDS: PROVED, Answer.VIOLATED: VIOLATED, Answer.UNKNOWN: UNKNOWN}
-"""The words of `prove` for the answer of its table."""
 NOT_PROVED = "the proof is incomplete"
 
 
-def tabulate_proof(
-    proof: Proof, failure: ProofFailure | None, verdicts: Sequence[Verdict] = (), timely: Sequence[TimelyResult] = ()
-) -> Table:
-    """Return the table of a proof attempt. It requires a proof of every safety property for each of its sizes.
+@immutable
+class Induction:
+    """The detail of a fact from a proof by induction.
 
-    The `verdicts` of brief checks fill further cells of those sizes, and the `timely` runs add their conditions.
+    Attributes:
+        is_built_in: Whether the invariant of a built-in spec was sufficient.
+        obstacle: For an open property, how far the proof has come.
     """
-    is_refuted = failure is not None and failure.is_real
-    safety = () if is_refuted and not proof.proved else tuple(_list_safety_cells(proof))
-    is_incomplete = not proof.proved and not any(cell.is_open for cell in safety)
-    sizes = {expand_size(proof.original, item.size) for item in proof.sizes}
-    # A violation that concerns these sizes is the `failure`.
-    unrefuted = [verdict for verdict in verdicts if verdict.answer is not Answer.VIOLATED]
-    checked = tabulate_checks(proof.original, unrefuted).make_optional().select_sizes(sizes.__contains__)
-    needs = {name: (describe_needs(own),) for name, own in collect_needs((), timely).items()}
-    recovery = [replace(cell, conditions=needs.get(cell.name, cell.conditions)) for cell in _list_recovery_cells(proof)]
-    return merge_tables(
-        Table(proof.original, safety, (NOT_PROVED,) if is_incomplete else ()),
-        Table(proof.original, tuple(recovery)),
-        checked,
-        tabulate_failure(proof.original, failure),
-    )
+
+    solver: str
+    is_built_in: bool = False
+    obstacle: str = ""
 
 
-def tabulate_failure(protocol: Protocol, failure: ProofFailure | None) -> Table:
-    """Return the violated cells. A counterexample to induction has none."""
-    if failure is None or not failure.is_real:
-        return Table(protocol)
-    trace = failure.trace
-    shown = [] if trace is None or trace.violation is None else [trace.violation.property]
-    size = failure.sizes or (expand_size(protocol, None) if trace is None else trace.model.sizes)
-    names = dict.fromkeys((*shown, *failure.violated)) or [FAILURE]
-    return Table(protocol, tuple(Cell(name, size, Mark.VIOLATED, reason=failure.reason) for name in names))
-
-
-def _list_safety_cells(proof: Proof) -> Iterator[Cell]:
+def state_safety(proof: Proof, *, is_built_in: bool = False, is_final: bool = False) -> list[Fact]:
+    """Return a fact for each safety property and size of a proof. The open ones may be `is_final`."""
+    facts: list[Fact] = []
     proved = list_proved_names(proof)
     for part in proof.parts:
-        conditions = (f"without {format_fault_kinds(part.without)}",) if part.without else ()
         for name in extract_claim_names(describe_proof_claims(part)):
             for item in part.sizes:
-                size = expand_size(proof.original, item.size)
+                scope = Scope(expand_size(proof.original, item.size), proof.claimed_network, part.assumptions.left)
                 if name in proved.get(item.size, ()):
-                    yield Cell(name, size, Mark.PROVED, conditions, required=Mark.PROVED)
+                    detail = Induction(proof.solver, is_built_in)
+                    facts.append(Proved(name, scope, Method.INDUCTION, describe_exclusion(part.without), detail=detail))
                 else:
-                    yield Cell(name, size, Mark.UNKNOWN, reason=item.refused or NOT_PROVED, required=Mark.PROVED)
+                    detail = Induction(proof.solver, is_built_in, _describe_obstacle(item))
+                    reason = item.refused or NOT_PROVED
+                    facts.append(Open(name, scope, Method.INDUCTION, reason, is_final=is_final, detail=detail))
+    if not proof.proved and not any(isinstance(fact, Open) for fact in facts):
+        scope = Scope.of_spec(proof.original, expand_size(proof.original, None))
+        facts.append(Open("", scope, Method.INDUCTION, NOT_PROVED))
+    return facts
 
 
-def _list_recovery_cells(proof: Proof) -> Iterator[Cell]:
-    for recovery in proof.recovery:
-        goal, inputs = split_goal(recovery.goal)
-        if goal not in ELECTION_GOALS:
-            conditions = tuple(filter(None, [describe_inputs(inputs).lstrip(", ")]))
-            yield Cell(goal, expand_size(proof.original, recovery.size), Mark.PROVED, conditions)
+def describe_exclusion(without: frozenset[FaultKind]) -> tuple[str, ...]:
+    """Return the condition of a property that excludes some faults."""
+    return (f"without {format_fault_kinds(without)}",) if without else ()
+
+
+def _describe_obstacle(size: SizeProof) -> str:
+    count = sum(answer.shown for answer in size.answers)
+    return size.refused or f"{count} of {len(size.answers)} proof obligations discharged"
+
+
+def state_recovery(
+    protocol: Protocol, proofs: Iterable[RecoveryProof], timely: Sequence[TimelyResult] = ()
+) -> Iterator[Proved]:
+    """Yield a fact for each recovery proof, which is its detail. The `timely` runs add their conditions."""
+    needs = collect_needs((), timely)
+    for proof in proofs:
+        goal, inputs = split_goal(proof.goal)
+        condition = describe_needs(needs[goal]) if goal in needs else describe_inputs(inputs).lstrip(", ")
+        scope = Scope.of_spec(protocol, expand_size(protocol, proof.size))
+        method = Method.ELECTION_PROOF if goal in ELECTION_GOALS else Method.RECOVERY_PROOF
+        yield Proved(goal, scope, method, (condition,) if condition else (), detail=proof)
+
+
+def state_failure(protocol: Protocol, failure: ProofFailure | None) -> Iterator[Refuted]:
+    """Yield the properties that a failure refutes. A counterexample to induction refutes none."""
+    if failure is None or not failure.is_real:
+        return
+    run = failure.trace
+    shown = [] if run is None or run.violation is None else [run.violation.property]
+    scope = Scope.of_spec(protocol, failure.sizes or expand_size(protocol, None))
+    method = Method.COVERAGE if failure.is_vacuity else choose_method(run, Method.SEARCH)
+    for name in dict.fromkeys((*shown, *failure.violated)) or [""]:
+        yield Refuted(name, scope if run is None else Scope.of_model(run.model), method, failure.reason, run)

@@ -9,7 +9,6 @@ import msgspec
 
 from oneleader.modelcheck.evidence.table import Table
 from oneleader.modelcheck.liveness.results import TimelyResult
-from oneleader.modelcheck.proof.explain.facts import ANSWERS
 from oneleader.modelcheck.proof.trusted.answers import PROVED, UNKNOWN, VIOLATED
 from oneleader.modelcheck.proof.trusted.certificate.layout import without_to_json
 from oneleader.modelcheck.proof.trusted.certificate.phrases import time_to_json
@@ -39,6 +38,7 @@ from oneleader.modelcheck.render.json_parts import (
     with_description,
 )
 from oneleader.modelcheck.render.proof.json_parts import GuaranteePart, RecoveryPart, build_guarantee_parts
+from oneleader.modelcheck.render.proof.wording import ANSWERS
 from oneleader.modelcheck.render.table_json import RowPart, convert_table
 from oneleader.modelcheck.replay.trace_writer import trace_to_json
 from oneleader.modelcheck.search.verdict import collect_needs

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from oneleader.modelcheck.proof.explain.counterexamples import drop_larger_sizes, find_failure
+from oneleader.modelcheck.decide.derived_checks import drop_larger_sizes
+from oneleader.modelcheck.proof.explain.counterexamples import find_failure
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.search.advice.vacuity import describe_reached_elsewhere
 from oneleader.modelcheck.search.verdict import Verdict

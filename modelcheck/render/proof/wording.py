@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import assert_never
 
+from oneleader.modelcheck.evidence.table import Answer
+from oneleader.modelcheck.proof.trusted.answers import PROVED, UNKNOWN, VIOLATED
 from oneleader.modelcheck.proof.trusted.recovery.claims import (
     describe_recovery,
 )
@@ -38,6 +40,8 @@ def join_sizes(descriptions: Sequence[str]) -> str:
     return f"{', '.join(description.split()[0] for description in leading)} and {last}"
 
 
+ANSWERS = {Answer.HOLDS: PROVED, Answer.VIOLATED: VIOLATED, Answer.UNKNOWN: UNKNOWN}
+"""The words of `prove` for the answer of its table."""
 NEEDS_CHECK = "these liveness and reachability properties, which need `oneleader check`:"
 PARTITIONS = "partitions: covered for safety, because any message may be lost or delayed"
 EXCLUSIVE_CONDITIONS = dict(

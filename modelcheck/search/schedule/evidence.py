@@ -1,19 +1,18 @@
-"""Define the kinds of evidence, and decide which questions each answers.
+"""Define what a stage returns, and decide which of the model checker's questions it answers.
 
-`answers` is trusted code: if it accepts evidence about another system, a false property may hold.
+`answers` is trusted code. It accepts a search only for the very same model, and leaves a proof to `evidence.scopes`.
 """
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import assert_never
 
+from oneleader.modelcheck.evidence.facts import Proved
+from oneleader.modelcheck.evidence.scopes import proves_model
 from oneleader.modelcheck.liveness.results import LivenessResult
 from oneleader.modelcheck.search.questions import Question
 from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.modelcheck.semantics.properties import list_checked_properties
-from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
@@ -43,11 +42,10 @@ class LivenessCheck:
 
 @immutable
 class SafetyProof:
-    """A proof of some properties for one cluster, under the spec's network and faults, for all bounds and constants."""
+    """Some facts that the prover has established about a spec."""
 
     protocol: Protocol
-    sizes: tuple[int | None, ...]
-    claims: frozenset[str]
+    facts: tuple[Proved, ...]
 
 
 Evidence = FinishedSearch | PartialSearch | LivenessCheck | SafetyProof
@@ -65,7 +63,7 @@ def answers(evidence: Evidence, question: Question) -> bool:
         case LivenessCheck():
             return is_same_model(evidence.model, model) and evidence.result.claim == claim
         case SafetyProof():
-            return claim is None and _covers(evidence, model)
+            return claim is None and proves_model(evidence.protocol, evidence.facts, model)
         case _:
             assert_never(evidence)
 
@@ -73,17 +71,3 @@ def answers(evidence: Evidence, question: Question) -> bool:
 def is_same_model(first: Model, second: Model) -> bool:
     """Compare two models, starting with the fields that are cheap to compare."""
     return first is second or ((first.sizes, first.given) == (second.sizes, second.given) and first == second)
-
-
-def _covers(proof: SafetyProof, model: Model) -> bool:
-    spec = proof.protocol
-    # The prover has its own models of clocks and of the initial members.
-    if model.sizes != proof.sizes or spec.timed or any(find_founder_variables(spec)):
-        return False
-    claims = [item for item in list_checked_properties(model) if item.is_violation]
-    return (
-        replace(model.protocol, properties=spec.properties, fairness=spec.fairness) == spec
-        and model.network == spec.network
-        and all(fault in spec.faults or fault.up_to == 0 for fault in model.faults)
-        and all(item.name in proof.claims and item.declared in (None, *spec.properties) for item in claims)
-    )

@@ -24,10 +24,11 @@ from oneleader.cli.output.saved_runs import save_run
 from oneleader.cli.shared.nodes_option import resolve_rows
 from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.evidence.table import EXIT_STATUS, Answer
+from oneleader.modelcheck.decide.inquiry import open_ledger
+from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Refuted, Scope, state_run
+from oneleader.modelcheck.evidence.table import EXIT_STATUS, Answer, Mark
 from oneleader.modelcheck.proof.bmc.search import BmcStatus, Limits, ReplayMismatchError, search
 from oneleader.modelcheck.proof.bmc.settings import iter_settings
-from oneleader.modelcheck.proof.explain.saved_violations import save_violation
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError, z3_version
@@ -67,9 +68,11 @@ def _search_and_report(
     protocol: Protocol, settings: list[tuple[Setting, frozenset[str] | None]], request: BmcOptions, context: RunContext
 ) -> None:
     instances: list[Instance] = []
+    ledger = open_ledger(protocol, context)
     for number, (setting, only) in enumerate(settings):
         instance = _search_instance(setting, Limits(request.depth, request.induction, context), only)
-        is_last = instance.status == EXIT_STATUS[Answer.VIOLATED] or _was_interrupted(instance)
+        ledger.add(*_state_result(instance))
+        is_last = bool(ledger.violations) or _was_interrupted(instance)
         pending = [] if is_last else [replace(later.model, only=names) for later, names in settings[number + 1 :]]
         instances.append(replace(instance, not_decided=list_undecided(protocol, [*instances, instance], pending)))
         if not request.as_json:
@@ -81,13 +84,17 @@ def _search_and_report(
         with handle_output_errors():
             print(json.dumps(documents[0] if len(settings) == 1 else documents, indent=2))
     trace = next((trace for trace in map(_get_trace, instances) if trace is not None), None)
-    if trace is not None:
-        save_violation(protocol, trace, context)
     if trace is not None and request.trace is not None:
         save_run(trace, request.trace, request.spec, "the counterexample", is_counterexample=True)
-    statuses = [instance.status for instance in instances]
-    order = [EXIT_STATUS[answer] for answer in (Answer.HOLDS, Answer.UNKNOWN, Answer.VIOLATED)]
-    raise Exit(max(statuses, key=order.index))
+    raise Exit(ledger.tabulate({Method.BOUNDED_MODEL_CHECKING: Mark.CHECKED}).exit_status)
+
+
+def _state_result(instance: Instance) -> list[Fact]:
+    """Return the fact of a search that has failed or has not finished. Any other holds only for short runs."""
+    scope, method, trace = Scope.of_model(instance.model), Method.BOUNDED_MODEL_CHECKING, _get_trace(instance)
+    if instance.status == EXIT_STATUS[Answer.VIOLATED]:
+        return [Refuted("", scope, method, instance.reason) if trace is None else state_run(trace, method)]
+    return [Open("", scope, method, instance.reason)] if instance.status == EXIT_STATUS[Answer.UNKNOWN] else []
 
 
 def _search_instance(setting: Setting, limits: Limits, only: frozenset[str] | None) -> Instance:

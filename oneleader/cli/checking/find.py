@@ -6,7 +6,6 @@ from typing import NoReturn
 
 from click.exceptions import Exit
 
-from oneleader.api.checking import CheckPlan
 from oneleader.api.finding import run_find
 from oneleader.cli.options.checking import CheckOptions
 from oneleader.cli.output.console import (
@@ -24,10 +23,11 @@ from oneleader.cli.output.formats import CHART
 from oneleader.cli.output.saved_runs import save_run
 from oneleader.cli.shared.batch import Emit
 from oneleader.cli.shared.resume import open_run
+from oneleader.modelcheck.decide.request import Request
 from oneleader.modelcheck.render.goal import summarize_goal
 
 
-def show_goal(goal: str, plan: CheckPlan, request: CheckOptions, deadline: float, emit: Emit) -> NoReturn:
+def show_goal(goal: str, plan: Request, request: CheckOptions, deadline: float, emit: Emit) -> NoReturn:
     """Search for the goal. Exit with status 0 if it is found, 1 if it is not, and 3 if the search does not finish."""
     _reject_other_searches(request)
     with open_run(request, "check", plan.protocol.source.sha256) as context, exit_on_error():

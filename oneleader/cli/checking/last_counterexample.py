@@ -1,14 +1,9 @@
-"""Remember the last counterexample of a spec file, and say at the start of the next `check` whether it still fails.
-
-This only gives early news. The runs on which a verdict can depend are those of `saved_violations`.
-"""
+"""Say at the start of `check` whether the file's last counterexample still fails. No verdict depends on this news."""
 
 from __future__ import annotations
 
-import base64
 import json
 import time
-import zlib
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
@@ -17,13 +12,12 @@ from oneleader.api.checking import CheckResult
 from oneleader.cli.output.console import print_note
 from oneleader.modelcheck.base.jobs import start_job
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
-from oneleader.modelcheck.base.store.earlier_runs import Store, is_reuse_enabled
 from oneleader.modelcheck.base.words import join_words
+from oneleader.modelcheck.decide.known_runs import save_last_run
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.search.models import describe_bounds, describe_sizes
 from oneleader.spec.protocol import Protocol
 
-COUNTEREXAMPLES = Store("counterexamples", max_entries=100)
 REPLAY_SECONDS = 1.8
 """The wall time of the replay. With the start of the command, the news then comes within three seconds."""
 MAX_TIME_SHARE = 0.05
@@ -35,21 +29,12 @@ def has_time_to_replay(deadline: float) -> bool:
     return MAX_TIME_SHARE * (deadline - time.monotonic()) >= REPLAY_SECONDS
 
 
-def load_counterexample(spec: Path) -> str | None:
-    """Return the saved trace of the file's last counterexample, if it has one."""
-    key = _identify(spec)
-    packed = None if key is None else COUNTEREXAMPLES.load(key)
-    return zlib.decompress(base64.b64decode(packed)).decode() if packed else None
-
-
 def update_counterexample(spec: Path, result: CheckResult, *, is_obsolete: bool) -> None:
     """Store the result's counterexample. Otherwise, forget an obsolete one once the check holds."""
-    if (key := _identify(spec)) is None:
-        return
     if (run := result.counterexample or result.beyond_bounds) is not None:
-        COUNTEREXAMPLES.save(key, base64.b64encode(zlib.compress(json.dumps(run.to_json()).encode())).decode())
+        save_last_run(spec, json.dumps(run.to_json()))
     elif is_obsolete and result.answer == Answer.HOLDS.value:
-        COUNTEREXAMPLES.save(key, "")
+        save_last_run(spec, "")
 
 
 def announce_replay(saved: str, protocol: Protocol) -> str | None:
@@ -101,8 +86,3 @@ def _replay(saved: str, protocol: Protocol) -> tuple[str, str | None]:
         f"the last counterexample still fails ({outcome.reason})",
         f"{describe_sizes(model)}, {describe_bounds(model)}",
     )
-
-
-def _identify(spec: Path) -> str | None:
-    """Return the key of a regular file. A built-in spec never changes, and a pipe has no identity."""
-    return str(spec.resolve()) if is_reuse_enabled() and spec.is_file() else None

@@ -14,7 +14,7 @@ from oneleader.api.scoping import Candidates, establish_scope
 from oneleader.api.vetting import Vetting, vet
 from oneleader.cli.output.console import exit_on_error, print_prose
 from oneleader.modelcheck.base.run import RunContext, make_plain_run
-from oneleader.modelcheck.evidence.table import EXIT_STATUS, Answer, Table
+from oneleader.modelcheck.evidence.table import EXIT_STATUS, Answer
 from oneleader.runtime.protocol.scope import PackageScope
 from oneleader.spec.protocol import Check, Protocol
 
@@ -44,10 +44,10 @@ def vet_or_exit(
         except InputError as error:
             if refuse_unsafe:
                 raise
-            vetting = Vetting(Table(protocol), warnings=(error.message,))
-    if refuse_unsafe and vetting.table.violations:
+            vetting = Vetting(warnings=(error.message,))
+    if refuse_unsafe and vetting.violations:
         print_prose(f"oneleader: no node was built, because {vetting.problem}", file=sys.stderr)
-        raise Exit(vetting.table.exit_status)
+        raise Exit(EXIT_STATUS[Answer.VIOLATED])
     warnings = (*_warn_about_leadership(protocol, spec), *vetting.warnings, *filter(None, [vetting.problem]))
     return replace(vetting, warnings=warnings)
 

@@ -24,7 +24,7 @@ from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.package import generate_package
 from oneleader.codegen.python.vendored import vendor_runtime
 from oneleader.modelcheck.base.run import DEFAULT_RUN, make_plain_run
-from oneleader.modelcheck.proof.explain.saved_violations import load_violation
+from oneleader.modelcheck.decide.known_runs import find_run
 from oneleader.modelcheck.search.models import list_sizes
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.runtime.configuration.member_names import name_addresses, number_members
@@ -139,7 +139,7 @@ def get_cached_package(
         if not (_pin_package(directory) and _is_intact(directory)):
             note = f"generating and verifying the node for {protocol.title} (first run only)"
             print(f"oneleader: {note}", file=sys.stderr)
-        elif not refuse_unsafe or load_violation(protocol, [None], DEFAULT_RUN, with_liveness=True) is None:
+        elif not refuse_unsafe or find_run(protocol, DEFAULT_RUN) is None:
             return directory
         scope = _establish_scope(protocol, spec, deployed) if refuse_unsafe else make_unchecked_scope(protocol)
         staging = Path(tempfile.mkdtemp(prefix=".new-", dir=cache))

@@ -29,7 +29,8 @@ from oneleader.cli.shared.nodes_option import resolve_sizes
 from oneleader.cli.shared.resume import open_run
 from oneleader.cli.shared.simulation_options import parse_cluster_row, parse_given_values, parse_timer_durations
 from oneleader.given_values import convert_for_nodes, describe_given_values
-from oneleader.modelcheck.proof.explain.saved_violations import save_violation
+from oneleader.modelcheck.decide.inquiry import judge
+from oneleader.modelcheck.evidence.facts import Method, Refuted, Scope
 from oneleader.modelcheck.render.labels import list_property_names
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
 from oneleader.runtime.configuration.durations import DurationError, parse_duration_range
@@ -53,7 +54,6 @@ from oneleader.tools.simulate.world import (
     possible_faults,
 )
 
-EXIT_VIOLATED = 1
 PACKAGE, RUNTIME = "simulated", "oneleader.runtime"
 MAX_CLEANUP_SECONDS = 3600.0
 SPARE_NODES = 2
@@ -81,14 +81,23 @@ def run(request: SimulateOptions) -> None:
     with open_run(request, "simulate", protocol.source.sha256) as context:
         with exit_on_cluster_error(request.on):
             result = run_campaign(protocol, files, world, seeds, context, request.on)
-        if mixed is None and result.wrong is not None and result.wrong.trace is not None:
-            save_violation(protocol, result.wrong.trace, context)
-        _report_and_exit(protocol, result, mixed, request)
+        subject = protocol if mixed is None else mixed.protocol
+        table = judge(subject, _state_failure(subject, result), context)
+        _report(protocol, result, mixed, request)
+        raise Exit(table.exit_status)
 
 
-def _report_and_exit(
-    protocol: Protocol, result: CampaignResult, mixed: MixedCluster | None, request: SimulateOptions
-) -> None:
+def _state_failure(protocol: Protocol, result: CampaignResult) -> list[Refuted]:
+    """Return the fact of a failed run. It has no trace if the node has deviated from the spec."""
+    if (failure := result.wrong) is None:
+        return []
+    trace = failure.trace
+    name = "" if trace is None or trace.violation is None else trace.violation.property
+    scope = Scope.of_spec(protocol, (None,) * len(protocol.kinds)) if trace is None else Scope.of_model(trace.model)
+    return [Refuted(name, scope, Method.SIMULATION, str(failure.run.problem), trace)]
+
+
+def _report(protocol: Protocol, result: CampaignResult, mixed: MixedCluster | None, request: SimulateOptions) -> None:
     world, failure = result.world, result.wrong
     with handle_output_errors():
         if request.as_json:
@@ -103,7 +112,6 @@ def _report_and_exit(
         else:
             inputs = tuple(resolve_spec(path) for path in (request.spec, request.upgrades) if path is not None)
             save_mixed_run(failure.trace, mixed.protocol.source.text, request.trace, inputs, "the failing run")
-    raise Exit(0 if failure is None else EXIT_VIOLATED)
 
 
 # Options -------------------------------------------------------------------------------------------------------------

@@ -220,7 +220,7 @@ def _find_own_problem(new: Protocol, request: UpgradeOptions, context: RunContex
     context.report(f"{new.name} alone")
     vetting = vet(new, str(request.new), context)
     print_warnings(vetting.warnings)
-    if vetting.table.violations or new.timing is None or new.timing.delay is None:
+    if vetting.violations or new.timing is None or new.timing.delay is None:
         return vetting.problem  # The walks of the mixed cluster cover the other sizes.
     try:
         scope = establish_scope(new, str(request.new), vetting, choose_candidates(new), context)

@@ -26,7 +26,7 @@ def require_within_scope(protocol: Protocol, spec: str, deployment: Deployment, 
     run.report("establishing the sizes at which a node may start")
     try:
         vetting = vet(protocol, spec, run.quiet())
-        if vetting.table.violations:
+        if vetting.violations:
             raise UnsafeSpecError(vetting.problem)
         scope = establish_scope(protocol, spec, vetting, choose_candidates(protocol, (), deployed), run.quiet())
     except (InputError, UndecidedSpecError, UnsafeSpecError) as problem:

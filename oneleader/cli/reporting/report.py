@@ -31,8 +31,7 @@ from oneleader.cli.reporting.configured_scope import require_within_scope
 from oneleader.cli.reporting.inputs import read_author_inputs, read_without_directory
 from oneleader.cli.shared.resume import open_run
 from oneleader.cli.shared.time_limit import get_default_seconds
-from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.explain.saved_violations import inherit_violations
+from oneleader.modelcheck.base.run import Origin, RunContext
 from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.search.default_sizes import choose_proof_sizes
 from oneleader.modelcheck.proof.trusted.answers import UNKNOWN
@@ -81,8 +80,8 @@ def run(request: ReportOptions) -> None:
     if form == PDF:
         _require_browser()
     with open_run(request, "report", protocol.source.sha256) as context:
-        inherit_violations(replace(protocol, source=replace(protocol.source, name=str(spec))), context)
-        _write_report(protocol, author, form, out, request, context)
+        origin = Origin(Path(spec), protocol.source.text)
+        _write_report(protocol, author, form, out, request, replace(context, origin=origin))
 
 
 def _write_report(

@@ -16,7 +16,7 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.report.build import COMPARISON, MISTAKES, NODE, SIMULATION
-from oneleader.report.certificates import read_records
+from oneleader.report.certificates import state_sizes
 from oneleader.report.collect import CertificateArchive, ProverResult, ProverViolation
 from oneleader.report.environment import build_worlds, format_options
 from oneleader.report.model import Environment
@@ -127,11 +127,11 @@ def compute_optional_sections(
         simulation = run_campaign(protocol, emitted.files, world, seeds, run.labelled("simulation"))
     if COMPARISON in parts:
         from oneleader.api.comparing import Question, choose_default_nodes, compare_sizes
-        from oneleader.sizing.compare.proofs import collect_proofs
+        from oneleader.sizing.compare.proofs import select_proofs
 
         sizes = [*dict.fromkeys((*nodes, *placed))] or choose_default_nodes(protocol)
-        records = read_records(proved.claimed, protocol, sizes) if isinstance(proved, CertificateArchive) else {}
-        proofs = collect_proofs(protocol, sizes, records, proved.trace if isinstance(proved, ProverViolation) else None)
+        facts = state_sizes(proved.claimed, protocol, sizes) if isinstance(proved, CertificateArchive) else []
+        proofs = select_proofs(protocol, sizes, facts, proved.trace if isinstance(proved, ProverViolation) else None)
         question = Question(
             nodes=nodes or None,
             zones=stated.zones,

@@ -27,7 +27,7 @@ from oneleader.cli.reporting.inputs import list_environment_flags
 from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.store.earlier_runs import disable_reuse
-from oneleader.modelcheck.proof.explain.saved_violations import InvalidViolationError
+from oneleader.modelcheck.decide.run_files import InvalidViolationError
 from oneleader.modelcheck.proof.trusted.certificate.consistency import is_about
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import TITLES
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError

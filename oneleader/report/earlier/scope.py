@@ -101,7 +101,7 @@ class StatedScope(Scope):
             timely = [replace(result, times=None) for result in timely]
         if NEEDLESS_ELECTIONS not in self.wording.phrases:
             timely = [replace(result, disturbances=()) for result in timely]
-        further = tuple(refuted for refuted in evidence.further if refuted.trace not in dropped)
+        further = tuple(refuted for refuted in evidence.further if refuted.run not in dropped)
         return restrict_evidence(self.stored, replace(evidence, timely=tuple(timely), further=further))
 
     def _covers_test(self, result: TimelyResult) -> bool:
@@ -122,7 +122,7 @@ class StatedScope(Scope):
         stored = self.stored
         if is_this_build(stored.made_by):
             return None
-        conditional = [refuted for refuted in evidence.refuted if needs_old_messages(stored, refuted.property)]
+        conditional = [refuted for refuted in evidence.refuted if needs_old_messages(stored, refuted.name)]
         if conditional and evidence.protocol.network.is_growing_set and not (self.keeps_messages or self.is_strict()):
             return replace(self, keeps_messages=True)
         # The cheapest methods may stop at another violation, or only test what the author has searched.

@@ -6,7 +6,7 @@ from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.needs import describe_needs, merge_needs
 from oneleader.sizing.compare.columns import Column, list_columns
 from oneleader.sizing.compare.number_format import format_count, format_rough_availability, format_size, join_words
-from oneleader.sizing.compare.result import PROVED, Comparison, SizeResult
+from oneleader.sizing.compare.result import Comparison, SizeResult
 from oneleader.sizing.compare.unaided import list_forbidden_inputs, list_input_needs, withhold_inputs
 
 RECOMMENDATION = "Recommendation: "
@@ -14,11 +14,11 @@ UNKNOWN_WITHOUT_INPUTS = "It is unknown which failures are tolerated without inp
 
 
 def describe_safety(size: SizeResult) -> str:
-    if size.proof.status == PROVED or size.explored.answer is Answer.HOLDS:
+    if size.is_proved or size.answer is Answer.HOLDS:
         return "holds"
-    if size.explored.answer is Answer.VIOLATED:
+    if size.answer is Answer.VIOLATED:
         return "see below"
-    return "unknown" if size.explored.safety is None else "holds"
+    return "unknown" if size.safety is None else "holds"
 
 
 def recommend(comparison: Comparison) -> str:

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from oneleader.given_values import convert_for_json, convert_for_nodes
 from oneleader.modelcheck.evidence import table as verdicts
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, ScenarioResult
+from oneleader.modelcheck.proof.explain.facts import Induction
 from oneleader.modelcheck.render.conditions import describe_timely_failures
 from oneleader.modelcheck.render.json_parts import (
     Assumed,
@@ -463,8 +464,9 @@ def _convert_assumptions(inputs: Assumptions) -> AssumptionsPart:
 
 
 def _convert_size(result: SizeResult) -> SizePart:
-    writes, idle, explored, proof = result.writes, result.idle, result.explored, result.proof
-    known, scope = result.tolerance.without_tests(), explored.safety
+    writes, idle, explored = result.writes, result.idle, result.explored
+    induction = result.induction or Induction(solver="")
+    known, scope = result.tolerance.without_tests(), result.safety
     return SizePart(
         nodes=result.nodes,
         processes={kind.name: size for kind, size in zip(result.model.protocol.kinds, result.sizes, strict=True)},
@@ -479,8 +481,8 @@ def _convert_size(result: SizeResult) -> SizePart:
         else IdlePart(idle.seconds, estimate_part(idle.messages_per_second), idle.false_elections),
         not_measured=result.problem or None,
         check=CheckPart(
-            answer=explored.answer,
-            reason=explored.reason,
+            answer=result.answer,
+            reason=result.reason,
             states=explored.states,
             all_states=explored.is_whole,
             symmetry=explored.symmetry,
@@ -491,7 +493,7 @@ def _convert_size(result: SizeResult) -> SizePart:
             safety=None if scope is None else SafetyPart(scope.lower_bounds or None, scope.steps),
             timely_failures=describe_timely_failures(result.timely) or UNSET,
         ),
-        proof=ProofPart(proof.status, proof.reason or None, proof.solver or None, list(proof.recovers)),
+        proof=ProofPart(result.proof_status, induction.obstacle or None, induction.solver or None, result.proved_goals),
         evidence=result.tolerance.evidence,
         tested=_convert_tested(result) if result.tolerance.tested_states else UNSET,
     )

@@ -124,7 +124,7 @@ def list_rows(comparison: Comparison) -> Sequence[Line]:
         ),
         Line("states explored", lambda size: f"{size.explored.states:,}{'' if size.explored.is_whole else ' +'}"),
         Line(f"model check ({assumptions.within})" if assumptions.within else "model check", _format_verdict),
-        Line("proof without bounds", lambda size: size.proof.status),
+        Line("proof without bounds", lambda size: size.proof_status),
     )
 
 
@@ -172,7 +172,7 @@ def _format_tolerated_partitions(size: SizeResult) -> str:
 def _format_verdict(size: SizeResult) -> str:
     if size.violated_in_trial:
         return "VIOLATED in a trial"
-    return {Answer.HOLDS: "holds", Answer.VIOLATED: "VIOLATED", Answer.UNKNOWN: "unknown"}[size.explored.answer]
+    return {Answer.HOLDS: "holds", Answer.VIOLATED: "VIOLATED", Answer.UNKNOWN: "unknown"}[size.answer]
 
 
 def wrap(text: str, width: int, subsequent_indent: str = "") -> list[str]:
@@ -274,7 +274,7 @@ def list_footnotes(comparison: Comparison) -> list[str]:
     is_proved = all(size.tolerance.is_proved for size in comparison.of_sizes)
     bounds = f" within {assumptions.within}" if assumptions.within and not is_proved else ""
     has_separate_safety = any(
-        size.explored.safety is not None and size.explored.answer is Answer.UNKNOWN for size in comparison.of_sizes
+        size.safety is not None and size.answer is Answer.UNKNOWN for size in comparison.of_sizes
     ) and all(describe_safety(size) == "holds" for size in comparison.of_sizes)
     elections = f"{plan.trials:,} simulated leader crashes ({seeds}), each with a time limit of {plan.limit:g} s"
     return [

@@ -7,10 +7,12 @@ from dataclasses import field, replace
 
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
+from oneleader.modelcheck.decide.inquiry import open_ledger
+from oneleader.modelcheck.evidence.facts import Method, Refuted, Scope
 from oneleader.modelcheck.evidence.outcome import Status, raise_if_interrupted
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.needs import Need
-from oneleader.modelcheck.proof.explain.saved_violations import save_violation
+from oneleader.modelcheck.search.facts import state_violations
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.reuse import recall_or_compute
 from oneleader.modelcheck.search.safety.full_links import correct_for_full_link
@@ -47,20 +49,20 @@ class CheckSummary:
     `violated` names a property that is false.
     """
 
-    states: int
-    is_whole: bool
-    symmetry: str
-    engine: str
-    answer: Answer
-    reason: str
-    seconds: float
+    states: int = 0
+    is_whole: bool = False
+    symmetry: str = ""
+    engine: str = "none"
+    answer: Answer = Answer.UNKNOWN
+    reason: str = ""
+    seconds: float = 0.0
     needs: Mapping[str, tuple[Need, ...]] = field(default_factory=dict)
     tested: tuple[str, ...] = ()
     safety: SafetyScope | None = None
     violated: str = ""
 
 
-UNCHECKED = CheckSummary(0, False, "", "none", Answer.UNKNOWN, "", 0.0)
+UNCHECKED = CheckSummary()
 
 
 def build_size_models(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> list[Model]:
@@ -74,9 +76,14 @@ def explore_in_row(
     """Decide one model of a row of `protocol` as `check` does, and store a violation for later commands."""
     search = explore(model, options, reuse=reuse, asks_liveness=asks_liveness)
     search = correct_for_full_link(search, Check("compare", (replace(row, sizes=(model.sizes,)),)), options)
-    if search.answer is Answer.VIOLATED and search.trace is not None:
-        save_violation(protocol, search.trace, options.run)
+    open_ledger(protocol, options.run).add(*state_violations(search))
     return search
+
+
+def state_violation(summary: CheckSummary, model: Model) -> list[Refuted]:
+    """Return the violation that the searches of a size have found, if any."""
+    is_violated = summary.answer is Answer.VIOLATED
+    return [Refuted(summary.violated, Scope.of_model(model), Method.SEARCH, summary.reason)] if is_violated else []
 
 
 def name_violation(search: Exploration) -> str:

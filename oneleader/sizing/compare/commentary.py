@@ -54,7 +54,7 @@ def build_commentary(comparison: Comparison) -> tuple[str, ...]:
 
 def list_warnings(comparison: Comparison) -> list[str]:
     if comparison.is_stopped:
-        violated = (size for size in comparison.all_sizes if size.explored.answer is Answer.VIOLATED)
+        violated = (size for size in comparison.all_sizes if size.answer is Answer.VIOLATED)
         return [_describe_violation(comparison.protocol, size) for size in violated]
     unmeasured: dict[str, list[str]] = {}
     for size in (size for size in comparison.of_sizes if size.problem):
@@ -97,14 +97,16 @@ def _describe_violation(protocol: Protocol, size: SizeResult) -> str:
     advice = f"run `oneleader {'check' if size.violation is None else 'prove'}` for the counterexample"
     if size.violated_in_trial:
         advice = "`oneleader simulate` may find a run that shows it"
-    return f"{format_size(protocol, size)}: the protocol violates a property ({size.explored.reason}); {advice}"
+    return f"{format_size(protocol, size)}: the protocol violates a property ({size.reason}); {advice}"
 
 
 def _list_size_warnings(comparison: Comparison, size: SizeResult) -> Iterator[str]:
     protocol = comparison.protocol
     name = format_size(protocol, size)
-    has_own_advice = comparison.check_problem and any(cell.size == size.sizes for cell in comparison.failed_check)
-    if size.explored.answer is Answer.VIOLATED and not has_own_advice:
+    has_own_advice = comparison.check_problem and any(
+        fact.scope.sizes == size.sizes for fact in comparison.failed_check
+    )
+    if size.answer is Answer.VIOLATED and not has_own_advice:
         yield _describe_violation(protocol, size)
     for case in size.tolerance.split_brain:
         yield (
@@ -118,7 +120,7 @@ def _list_size_warnings(comparison: Comparison, size: SizeResult) -> Iterator[st
         yield f"{name}: {claim} {'passes' if claim in size.explored.tested else 'holds'} {describe_needs(needs)}"
     conditions = [result for result in size.timely if not result.fails_strictly]
     yield from (f"{name}: {warning}" for warning in warn_of_timely_findings(conditions))
-    for claim in (claim for claim in size.explored.tested if claim != size.explored.violated):
+    for claim in (claim for claim in size.explored.tested if claim != size.violated):
         yield f"{name}: {claim} is only tested on random states"
     keeping_leader = [case for case in size.tolerance.crashes if case.answer is Survival.KEEPS]
     if keeping_leader:

@@ -23,9 +23,9 @@ def describe_tolerance_evidence(comparison: Comparison) -> str:
 
 def describe_safety_evidence(comparison: Comparison) -> str:
     def describe(size: SizeResult) -> str:
-        if size.proof.status == PROVED:
+        if size.is_proved:
             return PROVED
-        return describe_scope(size.explored.safety or SafetyScope(), comparison.assumptions.within)
+        return describe_scope(size.safety or SafetyScope(), comparison.assumptions.within)
 
     return _merge(comparison, describe)
 
@@ -47,8 +47,8 @@ def list_evidence_notes(comparison: Comparison) -> Iterator[str]:
             "unless its bounds name a number of founders."
         )
     unproved = [size for size in comparison.of_sizes if not size.tolerance.is_proved]
-    for name in dict.fromkeys(name for size in unproved for name in size.proof.recovers):
-        proved = [str(size.nodes) for size in unproved if name in size.proof.recovers]
+    for name in dict.fromkeys(name for size in unproved for name in size.proved_goals):
+        proved = [str(size.nodes) for size in unproved if name in size.proved_goals]
         yield (
             f"It is proved for {join_words(proved)} nodes that every quorum can reach the goal of {name}, but that "
             "goal need not involve a new leader with a higher token."

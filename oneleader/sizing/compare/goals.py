@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.base.budgets import DEADLINE_STEPS
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.evidence.table import Cell, Mark
+from oneleader.modelcheck.evidence.facts import Method, Refuted, Scope
 from oneleader.modelcheck.liveness.timely.deadlines import find_missed_deadline
 from oneleader.modelcheck.liveness.timely.stalls import find_stalls
 from oneleader.modelcheck.search.models import build_model
@@ -29,16 +29,17 @@ def add_missed_deadlines(comparison: Comparison, request: Request, run: RunConte
     if not goals or goals[0].within is None:
         return comparison
     world, timers = request.assumptions.world, request.assumptions.timers
-    cells, problems = [], []
+    violations, problems = [], []
     for column in list_columns(comparison):
         pace = build_pace(world if column.placement is None else column.placement.layout.spread(world), timers)
         if goal := find_failing_goal(request, column, goals, pace, run):
-            cells.append(Cell(goal, column.size.sizes, Mark.VIOLATED, reason=f"{goal} fails if {pace.describe()}"))
+            scope = replace(Scope.of_model(column.size.model), pace=pace)
+            violations.append(Refuted(goal, scope, Method.TIMELY_RUNS, f"{goal} fails if {pace.describe()}"))
             command = f"oneleader check {quote_path(comparison.protocol.source.name)}"
             advice = f"run `{command} --round-trips {pace.round_trip:g}ms`"
             advice = f"copy the timers into the spec, and {advice}" if timers else advice
             problems.append(f"With {column.title}, `{goal}` fails if {pace.describe()}. For a counterexample, {advice}")
-    return comparison.add_failed_check(cells, problems[0]) if cells else comparison
+    return comparison.add_failed_check(violations, problems[0]) if violations else comparison
 
 
 def list_goals(protocol: Protocol) -> list[Property]:

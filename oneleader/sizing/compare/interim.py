@@ -42,10 +42,10 @@ def describe_tolerance(record: Record, cells: Cells) -> str:
 
 
 def describe_safety(record: Record, cells: Cells) -> str:
-    check, proof, _ = record.judge_safety(cells)
-    if check.answer is Answer.VIOLATED:
+    check = cells.best_check
+    if record.list_violations(cells):
         return "a property is violated"
-    if proof.status == PROVED:
+    if record.is_proved(cells):
         return PROVED
     if check.safety is not None and check.safety != SafetyScope():
         return describe_scope(check.safety, record.request.assumptions.within)

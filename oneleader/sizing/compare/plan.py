@@ -78,7 +78,7 @@ def _needs_estimates(record: Record, _: Cells | None = None) -> bool:
 
 
 def _is_violated(record: Record, cells: Cells) -> bool:
-    return record.judge_safety(cells)[0].answer is Answer.VIOLATED
+    return bool(record.list_violations(cells))
 
 
 def _needs_first_table(record: Record) -> bool:

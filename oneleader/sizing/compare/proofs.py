@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -14,61 +14,45 @@ from oneleader.modelcheck.base.budgets import (
     REQUESTED_PROOF_SECONDS,
 )
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
-from oneleader.modelcheck.proof.established import (
-    Records,
-    SizeRecord,
-    choose_stronger,
-    load_records,
-    summarize_sizes,
+from oneleader.modelcheck.decide.inquiry import Plan
+from oneleader.modelcheck.decide.known_proofs import recall_attempts
+from oneleader.modelcheck.decide.known_runs import RunFilter, find_run
+from oneleader.modelcheck.decide.proof_plan import KNOWN_INVARIANTS, NEW_INVARIANT, enter_proof, open_proof
+from oneleader.modelcheck.evidence.facts import (
+    Fact,
+    Method,
+    Open,
+    Proved,
+    Refuted,
+    Scope,
+    Size,
+    identify_question,
+    state_run,
 )
-from oneleader.modelcheck.proof.explain.counterexamples import describe_violation
-from oneleader.modelcheck.proof.explain.saved_violations import load_violation
-from oneleader.modelcheck.proof.prove import (
-    FIRST_STRATEGIES,
-    LATER_STRATEGIES,
-    ProofOptions,
-    Strategies,
-    try_strategies,
-)
+from oneleader.modelcheck.evidence.scopes import proves_size
+from oneleader.modelcheck.proof.explain.facts import Induction
 from oneleader.modelcheck.proof.purpose import Purpose
+from oneleader.modelcheck.proof.search.attempts import ProofOptions
 from oneleader.modelcheck.proof.search.recovery.extend import add_recovery
-from oneleader.modelcheck.proof.task import ProofTask, share_proof
-from oneleader.modelcheck.proof.trusted.completeness import check_request
+from oneleader.modelcheck.proof.task import ProofTask
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.trusted.recovery.schedule import (
-    CAN_ELECT,
-    ELECTION_GOALS,
-    RecoveryProof,
-    list_recovers,
-    split_goal,
-)
+from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, list_recovers
 from oneleader.modelcheck.proof.trusted.result import Proof, RecoveryGap
-from oneleader.modelcheck.proof.trusted.rewrite_checks import check_proof_against_text
+from oneleader.modelcheck.proof.trusted.scope import expand_size
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.sizing.compare.result import NOT_PROVED, PROVED, ProofStatus
-from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
-
-
-@immutable
-class Proofs:
-    """The status of safety for each size that was attempted, the recovery proofs, and a run that violates safety."""
-
-    safety: Mapping[int, ProofStatus]
-    recovery: tuple[RecoveryProof, ...] = ()
-    violation: Trace | None = None
 
 
 class Prover:
     """Proves what it can for some sizes and for any number of nodes, in two steps.
 
     Attributes:
-        proofs: The results so far.
+        facts: The results so far.
         is_finished: Whether a search could add nothing.
     """
 
-    def __init__(self, protocol: Protocol, nodes: tuple[int, ...], *, is_required: bool) -> None:
+    def __init__(self, protocol: Protocol, nodes: tuple[int, ...], run: RunContext, *, is_required: bool) -> None:
         seconds = REQUESTED_PROOF_SECONDS if is_required else COMPARISON_PROOF_SECONDS
         purpose = Purpose(
             is_standalone=False,
@@ -76,78 +60,106 @@ class Prover:
             violation_sizes=nodes,
             add_recovery=partial(_add_recovery, is_required=is_required),
         )
-        self._nodes, self._is_required, self._sizes = nodes, is_required, (*nodes, None)
-        options = ProofOptions.within_cpu(seconds, self._sizes)
-        self._task = ProofTask(protocol, protocol, options, use_stored=True, purpose=purpose)
-        self._records: Records = {}
-        self.proofs, self.is_finished = Proofs({}), False
+        options = ProofOptions.within_cpu(seconds, (*nodes, None))
+        self._protocol = protocol
+        self._nodes = nodes
+        self._is_required = is_required
+        self._inquiry = open_proof(ProofTask(protocol, protocol, options, use_stored=True, purpose=purpose), run)
+        self.facts: tuple[Fact, ...] = ()
+        self.is_finished = False
 
     @property
     def has_own_invariant(self) -> bool:
         """Whether a size is proved with an invariant that a search has found, possibly in an earlier command."""
-        return any(not (item.obstacle or item.is_built_in) for item in self._records.values())
+        details = (fact.detail for fact in self.facts if isinstance(fact, Proved))
+        return any(isinstance(detail, Induction) and not detail.is_built_in for detail in details)
 
     def try_stored(self, run: RunContext) -> None:
-        """Take the results of an earlier command, or else try the stored invariants."""
-        protocol = self._task.original
-        self._records = {size: item for size, item in load_records(protocol, run).items() if size in self._sizes}
-        if len(self._records) == len(self._sizes) and not self._is_required:
-            self._finish(load_violation(protocol, self._nodes, run))
+        """Take the results of earlier commands, and try the stored invariants for what those have left open."""
+        protocol = self._protocol
+        self._add(recall_attempts(protocol, run))
+        sizes = [expand_size(protocol, size) for size in (*self._nodes, None)]
+        if not self._is_required and all(map(self._is_settled, sizes)):
+            self._finish((), find_run(protocol, run, RunFilter(sizes[:-1], asks_liveness=False)))
         else:
-            self._try(FIRST_STRATEGIES, run)
+            self._follow(KNOWN_INVARIANTS, run)
 
     def search(self, run: RunContext, *, may_infer: bool) -> None:
         """Make the remaining attempts, which include the slow search for an invariant if it `may_infer` one."""
-        self._task.purpose = replace(self._task.purpose, may_search=may_infer)
-        self._try(LATER_STRATEGIES, run)
+        task = self._inquiry.task
+        task.purpose = replace(task.purpose, may_search=may_infer)
+        self._follow(NEW_INVARIANT, run)
         self.is_finished = True
 
     def withdraw(self) -> None:
         """Forget the proofs."""
-        self._records = {}
-        self._finish(self.proofs.violation)
+        violation = find_violation(self.facts)
+        self.facts = ()
+        self._finish((), violation)
 
-    def _try(self, strategies: Strategies, run: RunContext) -> None:
-        task, options = self._task, self._task.options
+    def _is_settled(self, sizes: Size) -> bool:
+        """Return whether an earlier command has gone as far with a size as a comparison would."""
+        own = [fact for fact in self.facts if fact.scope.sizes == sizes]
+        if not proves_size(self._protocol, [fact for fact in self.facts if isinstance(fact, Proved)], sizes):
+            return any(isinstance(fact, Open) and fact.method is Method.INDUCTION for fact in own)
+        elections = (fact for fact in own if fact.method is Method.ELECTION_PROOF)
+        return any(not (isinstance(fact, Proved) and fact.conditions) for fact in elections)
+
+    def _follow(self, plan: Plan, run: RunContext) -> None:
+        inquiry = self._inquiry
         try:
-            if (conclusion := try_strategies(task, run, strategies)) is None:
+            inquiry.follow(plan, run)
+            if inquiry.conclusion is None:
                 return
-            proof, failure = conclusion
-            if failure is None and (task.proof or task.stored_proof):
-                check_proof_against_text(proof)
-                check_request(proof, options.sizes, options.network, options.faults)
-                share_proof(task, proof, run)
-                self._records = choose_stronger(self._records, summarize_sizes(proof, is_built_in=task.is_built_in))
+            proof, failure = inquiry.conclusion
+            if failure is None and inquiry.task.best_proof is not None:
+                enter_proof(inquiry, proof)
         except UnprovableError as problem:
             self._give_up(f"the prover does not support {problem.reason}")
         except MissingSolverError as problem:
             self._give_up(str(problem))
         else:
-            self._finish(None if failure is None else failure.trace)
+            attempts = (fact for fact in inquiry.ledger.facts if not isinstance(fact, Refuted))
+            self._finish(attempts, None if failure is None else failure.trace)
 
-    def _finish(self, violation: Trace | None) -> None:
-        self.proofs, self.is_finished = collect_proofs(self._task.original, self._nodes, self._records, violation), True
+    def _add(self, facts: Iterable[Fact], violation: Trace | None = None) -> None:
+        self.facts = select_proofs(self._protocol, self._nodes, (*self.facts, *facts), violation)
+
+    def _finish(self, facts: Iterable[Fact], violation: Trace | None) -> None:
+        self._add(facts, violation)
+        self.is_finished = True
 
     def _give_up(self, reason: str) -> None:
-        self._records = {}
-        self.proofs, self.is_finished = Proofs(dict.fromkeys(self._nodes, ProofStatus(NOT_PROVED, reason))), True
+        self.facts = ()
+        self._finish(_state_obstacle(self._protocol, self._nodes, reason), None)
 
 
-def collect_proofs(protocol: Protocol, nodes: Sequence[int], records: Records, violation: Trace | None) -> Proofs:
-    """Return what the records say about the compared sizes."""
-    recovery = tuple(found for size in (*nodes, None) if size in records for found in records[size].recovery)
-    elects = any(split_goal(found.goal)[0] in ELECTION_GOALS for found in recovery)
+def select_proofs(
+    protocol: Protocol, nodes: Sequence[int], facts: Iterable[Fact], violation: Trace | None
+) -> tuple[Fact, ...]:
+    """Return the latest facts about the compared sizes and about any number, with a run that the prover has found."""
+    sizes = {expand_size(protocol, size) for size in (*nodes, None)}
+    if violation is not None:
+        refuted = state_run(violation, Method.REPLAY)
+        facts = (*facts, *_state_obstacle(protocol, nodes, refuted.reason), refuted)
+    latest = {identify_question(fact): fact for fact in facts if fact.scope.sizes in sizes or isinstance(fact, Refuted)}
+    elects = any(isinstance(fact, Proved) and fact.method is Method.ELECTION_PROOF for fact in latest.values())
     own_goals = [] if elects else _list_quorum_goals(protocol)
 
-    def summarize(record: SizeRecord) -> ProofStatus:
-        goals = tuple(found.goal for found in record.recovery if found.goal in own_goals)
-        return ProofStatus(NOT_PROVED if record.obstacle else PROVED, record.obstacle, record.solver, goals)
+    def is_wanted(fact: Fact) -> bool:
+        is_unaided = isinstance(fact, Proved) and not fact.conditions
+        return fact.method is not Method.RECOVERY_PROOF or (is_unaided and fact.name in own_goals)
 
-    safety = {size: summarize(records[size]) for size in nodes if size in records}
-    if violation is not None:
-        refuted = ProofStatus(NOT_PROVED, describe_violation(violation).reason)
-        safety = {size: safety[size] if size in records and not records[size].obstacle else refuted for size in nodes}
-    return Proofs(safety, recovery, violation)
+    return tuple(filter(is_wanted, latest.values()))
+
+
+def find_violation(facts: Iterable[Fact]) -> Trace | None:
+    return next((fact.run for fact in facts if isinstance(fact, Refuted)), None)
+
+
+def _state_obstacle(protocol: Protocol, nodes: Sequence[int], reason: str) -> list[Open]:
+    scopes = (Scope.of_spec(protocol, expand_size(protocol, size)) for size in nodes)
+    return [Open("", scope, Method.INDUCTION, reason, detail=Induction("", obstacle=reason)) for scope in scopes]
 
 
 def _add_recovery(proof: Proof, options: ProofOptions, run: RunContext, *, is_required: bool) -> Proof:

@@ -7,19 +7,23 @@ from contextlib import ExitStack
 from dataclasses import replace
 from functools import cache
 
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.facts import Fact, Method, Proved, Refuted, Scope, state_run
+from oneleader.modelcheck.evidence.ledger import Ledger
+from oneleader.modelcheck.evidence.scopes import proves_size
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.fault_tolerance.models import build_scenario_model
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.fault_tolerance.scenarios import ScenarioResult, iter_crash_scenarios
 from oneleader.modelcheck.liveness.results import TimelyResult
-from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS, RecoveryProof, split_goal
+from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS, RecoveryProof
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.sizing.compare.check_results import UNCHECKED, CheckSummary, SafetyScope
-from oneleader.sizing.compare.proofs import Proofs, Prover
+from oneleader.sizing.compare.check_results import UNCHECKED, CheckSummary, SafetyScope, state_violation
+from oneleader.sizing.compare.proofs import Prover, find_violation
 from oneleader.sizing.compare.quorums import compute_quorum
 from oneleader.sizing.compare.request import Listener, Request
-from oneleader.sizing.compare.result import NOT_PROVED, PROVED, Comparison, ProofStatus, SizeResult
+from oneleader.sizing.compare.result import Comparison, SizeResult, drop_contradicted_proofs
 from oneleader.sizing.compare.sizes import sizes_of
 from oneleader.sizing.compare.tolerance import UNKNOWN_AVAILABILITY, Tolerance, compute_availability
 from oneleader.sizing.compare.trials import SimulationResult, allows_all_trials
@@ -102,12 +106,12 @@ class Record:
         cleanup: Stops the jobs that outlive their stage.
     """
 
-    def __init__(self, request: Request, listener: Listener) -> None:
+    def __init__(self, request: Request, listener: Listener, run: RunContext) -> None:
         protocol = request.protocol
         self.request, self.listener, self.settings = request, listener, request.build_settings()
         self.cells = {nodes: Cells(nodes, sizes_of(protocol, nodes)) for nodes in sorted(request.nodes)}
         needs_prover = request.proofs is None and request.prove is not False
-        self.prover = Prover(protocol, request.nodes, is_required=bool(request.prove)) if needs_prover else None
+        self.prover = Prover(protocol, request.nodes, run, is_required=bool(request.prove)) if needs_prover else None
         self.is_promising = False
         self.wait_for_trials: Callable[[], list[SimulationResult]] = list
         self.simulations: list[SimulationResult] = []
@@ -117,8 +121,15 @@ class Record:
         self._place = cache(self._place_uncached)
 
     @property
-    def proofs(self) -> Proofs:
-        return self.request.proofs or (Proofs({}) if self.prover is None else self.prover.proofs)
+    def proofs(self) -> tuple[Fact, ...]:
+        """The facts of the prover, or those of a report's certificate."""
+        return self.request.proofs or (() if self.prover is None else self.prover.facts)
+
+    @property
+    def ledger(self) -> Ledger:
+        """The proofs, and the violations that may contradict them."""
+        violations = (fact for cells in self.cells.values() for fact in self.list_violations(cells))
+        return Ledger(self.request.protocol, (*self.proofs, *violations))
 
     @property
     def smallest(self) -> Cells:
@@ -127,32 +138,31 @@ class Record:
     def list_smaller(self, cells: Cells) -> list[Cells]:
         return [other for other in self.cells.values() if other.nodes < cells.nodes]
 
-    def get_proof(self, cells: Cells) -> ProofStatus:
-        return self.proofs.safety.get(cells.nodes, ProofStatus())
-
     def is_proved(self, cells: Cells) -> bool:
-        return self.get_proof(cells).status == PROVED
+        return proves_size(self.request.protocol, self.ledger.proofs, cells.sizes)
 
     def list_election_proofs(self, cells: Cells) -> tuple[RecoveryProof, ...]:
         """Return the proofs that the quorums of a size can elect a leader, with or without inputs."""
-        own = (proof for proof in self.proofs.recovery if proof.size == cells.nodes)
-        return tuple(proof for proof in own if split_goal(proof.goal)[0] in ELECTION_GOALS)
+        return self._list_election_proofs(cells.nodes)
 
-    def judge_safety(self, cells: Cells) -> tuple[CheckSummary, ProofStatus, Trace | None]:
-        """Return the check and the proof of a size, and a run beyond the bounds of the check that refutes both."""
-        check, proof = cells.best_check, self.get_proof(cells)
-        runs = (self.proofs.violation, cells.refuting_run, cells.earlier_run)
+    def _list_election_proofs(self, size: int | None) -> tuple[RecoveryProof, ...]:
+        details = (fact.detail for fact in self.ledger.proofs if fact.method is Method.ELECTION_PROOF)
+        return tuple(proof for proof in details if isinstance(proof, RecoveryProof) and proof.size == size)
+
+    def list_violations(self, cells: Cells) -> list[Refuted]:
+        """Return the violation of a size's check, or else that of a run beyond the bounds of the check."""
+        if cells.best_check.answer is Answer.VIOLATED:
+            return state_violation(cells.best_check, self.build_model(cells.nodes))
+        runs = (find_violation(self.proofs), cells.refuting_run, cells.earlier_run)
         trace = next((run for run in runs if run is not None and run.model.sizes == cells.sizes), None)
-        if trace is None or check.answer is Answer.VIOLATED:
-            return check, proof, None
-        assert trace.violation is not None
-        reason = f"{trace.violation.property}: violated after {len(trace)} steps, in a run that the prover found"
-        return _mark_violated(check, trace.violation.property, reason), replace(proof, status=NOT_PROVED), trace
+        if trace is None:
+            return []
+        fact = state_run(trace, Method.REPLAY)
+        return [replace(fact, reason=f"{fact.name}: violated after {len(trace)} steps, in a run that the prover found")]
 
     def is_unsafe(self, cells: Cells) -> bool:
-        check = self.judge_safety(cells)[0]
         others = {claim.name for claim in self.request.protocol.properties if claim.kind in NOT_SAFETY}
-        return check.answer is Answer.VIOLATED and bool(check.violated) and check.violated not in others
+        return any(fact.name and fact.name not in others for fact in self.list_violations(cells))
 
     @property
     def must_stop(self) -> bool:
@@ -176,8 +186,9 @@ class Record:
                 replace(placement, elections=trials.elections, problem=trials.problem, is_unstable=trials.is_unstable)
                 for placement, trials in zip(placements, self.simulations[len(sizes) :], strict=True)
             ]
-        goals = (proof.goal for proof in self.proofs.recovery if proof.size is None and proof.goal in ELECTION_GOALS)
-        results = tuple(sizes), seconds, tuple(placements), next(goals, None)
+        proved = {proof.goal for proof in self._list_election_proofs(None)}
+        goal = next((goal for goal in ELECTION_GOALS if goal in proved), None)
+        results = drop_contradicted_proofs(request.protocol, sizes), seconds, tuple(placements), goal
         return Comparison(request.protocol, request.assumptions, *results, is_stopped=is_stopped)
 
     def _get_tolerance(self, nodes: int) -> Tolerance:
@@ -203,9 +214,26 @@ class Record:
             availability = compute_availability(self.request.protocol, cells.sizes, tolerance, each)
         figures = compute_quorum(model), tolerance, availability, self._sample_writes(cells.nodes)
         problem = STOPPED if self.must_stop else ""
-        safety = self.judge_safety(cells)
-        size = SizeResult(cells.nodes, model, *figures, None, None, problem, *safety, timely=cells.timely)
-        return _add_timely_failure(size)
+        violations = self.list_violations(cells)
+        beyond = [fact for fact in violations if fact.run is not None]
+        attempts = (fact for fact in self.proofs if not isinstance(fact, Refuted))
+        proofs = (
+            f for f in attempts if f.scope.sizes == cells.sizes or (isinstance(f, Proved) and None in f.scope.sizes)
+        )
+        stalls = [] if violations else state_timely_failures(cells.timely)[:1]
+        return SizeResult(
+            cells.nodes,
+            self.request.protocol,
+            model,
+            *figures,
+            elections=None,
+            idle=None,
+            problem=problem,
+            explored=cells.best_check,
+            facts=(*beyond, *stalls, *proofs),
+            violation=find_violation(beyond),
+            timely=cells.timely,
+        )
 
     def _sample_writes_uncached(self, nodes: int) -> Writes | None:
         assumptions, world = self.request.assumptions, self.request.assumptions.world
@@ -218,22 +246,14 @@ class Record:
         )
 
 
-def _mark_violated(check: CheckSummary, name: str, reason: str) -> CheckSummary:
-    return replace(check, answer=Answer.VIOLATED, reason=reason, safety=None, violated=name)
-
-
-def _add_timely_failure(size: SizeResult) -> SizeResult:
-    """Let a run that fails with realistic timing refute its property. Safety keeps its result."""
-    failed = next((result for result in size.timely if result.fails_strictly), None)
-    if failed is None or size.explored.answer is Answer.VIOLATED:
-        return size
-    assert failed.trace is not None and failed.trace.violation is not None
-    name = failed.claim.name
-    reason = failed.trace.violation.verdict or f"{name} is violated"
-    proof = replace(size.proof, recovers=tuple(other for other in size.proof.recovers if other != name))
-    return replace(
-        size, explored=replace(size.explored, answer=Answer.VIOLATED, reason=reason, violated=name), proof=proof
-    )
+def state_timely_failures(results: Sequence[TimelyResult]) -> list[Refuted]:
+    """Return a fact for each run that fails with realistic timing."""
+    facts = []
+    for result in (result for result in results if result.fails_strictly):
+        assert result.trace is not None and result.trace.violation is not None
+        reason = result.trace.violation.verdict or f"{result.claim.name} is violated"
+        facts.append(replace(state_run(result.trace, Method.SEARCH), name=result.claim.name, reason=reason))
+    return facts
 
 
 def _add_trials(protocol: Protocol, size: SizeResult, trials: Sequence[SimulationResult]) -> SizeResult:
@@ -241,10 +261,9 @@ def _add_trials(protocol: Protocol, size: SizeResult, trials: Sequence[Simulatio
     own = trials[0]
     size = replace(size, elections=own.elections, idle=own.idle, problem=own.problem, is_unstable=own.is_unstable)
     failed = next((result for result in trials if result.violated), None)
-    if failed is None or size.explored.answer is Answer.VIOLATED or not allows_all_trials(protocol):
+    if failed is None or size.violations or not allows_all_trials(protocol):
         return size
     reason = f"{failed.violated}: in a simulated trial, {failed.problem}"
-    if size.proof.status == PROVED:
+    if size.is_proved:
         reason += "; this contradicts the proof, so Oneleader has a bug"
-    explored, proof = _mark_violated(size.explored, failed.violated, reason), replace(size.proof, status=NOT_PROVED)
-    return replace(size, explored=explored, proof=proof, violated_in_trial=failed.violated)
+    return size.add(Refuted(failed.violated, Scope.of_model(size.model), Method.SIMULATION, reason))

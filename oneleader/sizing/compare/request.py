@@ -9,11 +9,11 @@ from pathlib import Path
 from oneleader.modelcheck.base.budgets import RECOVERY_BUDGET_STATES
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.facts import Fact
 from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.fault_tolerance.engines import EngineSettings
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.options import Options
-from oneleader.sizing.compare.proofs import Proofs
 from oneleader.sizing.compare.result import Assumptions, Comparison
 from oneleader.sizing.compare.zones import Layout
 from oneleader.spec.immutable import immutable
@@ -38,7 +38,7 @@ class Request:
     cluster: str | None
     checkpoints: Path | None
     generate_node: Callable[[int], Mapping[str, str] | str]
-    proofs: Proofs | None = None
+    proofs: tuple[Fact, ...] | None = None
     is_brief: bool = False
     floods: bool = True
 

@@ -5,15 +5,19 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from oneleader.modelcheck.evidence.table import Answer, Cell, Mark
+from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Proved, Refuted, Scope
+from oneleader.modelcheck.evidence.ledger import Ledger
+from oneleader.modelcheck.evidence.scopes import proves_size
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.fault_tolerance.excuses import Excuse
 from oneleader.modelcheck.liveness.models.needs import Need, merge_needs
 from oneleader.modelcheck.liveness.results import TimelyResult
+from oneleader.modelcheck.proof.explain.facts import Induction
 from oneleader.modelcheck.search.verdict import collect_needs
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.sizing.compare.check_results import CheckSummary
+from oneleader.sizing.compare.check_results import CheckSummary, SafetyScope, state_violation
 from oneleader.sizing.compare.quorums import Quorum
 from oneleader.sizing.compare.tolerance import Availability, Tolerance
 from oneleader.sizing.compare.trials import Elections, IdleStatistics, Plan
@@ -30,19 +34,6 @@ PROVED = "proved"
 NOT_PROVED = "not proved"
 SCHEDULING_MARGIN = 0.1
 """The seconds by which a busy machine may lengthen a pause without making the recommended timers unsuitable."""
-
-
-@immutable
-class ProofStatus:
-    """The status of a proof: `not asked`, `proved` or `not proved`. `reason` explains a failure.
-
-    `recovers` names the properties whose goal every quorum is proved to be able to reach.
-    """
-
-    status: str = NOT_ASKED
-    reason: str = ""
-    solver: str = ""
-    recovers: tuple[str, ...] = ()
 
 
 @immutable
@@ -74,6 +65,7 @@ class SizeResult:
     """
 
     nodes: int
+    protocol: Protocol
     model: Model
     quorum: Quorum | None
     tolerance: Tolerance
@@ -83,11 +75,11 @@ class SizeResult:
     idle: IdleStatistics | None
     problem: str
     explored: CheckSummary
-    proof: ProofStatus
+    """The summary of the model checker's searches, which no other evidence changes."""
+    facts: tuple[Fact, ...] = ()
+    """What the prover, the tests and earlier commands have established about this size."""
     violation: Trace | None = None
     """A run from the prover that violates safety beyond the bounds of the check."""
-    violated_in_trial: str = ""
-    """The property that only a simulated trial has violated, if any. Such a violation has no trace."""
     timely: tuple[TimelyResult, ...] = ()
     """The findings of the timely runs."""
     is_unstable: bool = False
@@ -107,11 +99,72 @@ class SizeResult:
         }
 
     @property
+    def violations(self) -> list[Refuted]:
+        """The violations, starting with that of the searches."""
+        return [*state_violation(self.explored, self.model), *(f for f in self.facts if isinstance(f, Refuted))]
+
+    @property
+    def answer(self) -> Answer:
+        return Answer.VIOLATED if self.violations else self.explored.answer
+
+    @property
+    def reason(self) -> str:
+        return next((fact.reason for fact in self.violations), self.explored.reason)
+
+    @property
+    def violated(self) -> str:
+        """The first property that is false, or an empty string."""
+        return next((fact.name for fact in self.violations), "")
+
+    @property
+    def violated_in_trial(self) -> str:
+        """The property that only a simulated trial has violated, if any. Such a violation has no trace."""
+        return next((fact.name for fact in self.violations if fact.method is Method.SIMULATION), "")
+
+    @property
+    def is_unsafe_elsewhere(self) -> bool:
+        """Whether safety fails in a run that the searches do not contain."""
+        return self.violation is not None or bool(self.violated_in_trial)
+
+    @property
+    def safety(self) -> SafetyScope | None:
+        """The runs in which the searches have found that safety holds."""
+        return None if self.is_unsafe_elsewhere else self.explored.safety
+
+    @property
+    def is_proved(self) -> bool:
+        proofs = [fact for fact in self.facts if isinstance(fact, Proved)]
+        return not self.is_unsafe_elsewhere and proves_size(self.protocol, proofs, self.sizes)
+
+    @property
+    def induction(self) -> Induction | None:
+        """The details of the safety proof or of its failure, or None if the prover was not asked."""
+        kind = Proved if self.is_proved else Open
+        # An obstacle to the whole proof has no property, and says more than that of a single one.
+        attempts = sorted((fact for fact in self.facts if isinstance(fact, kind)), key=lambda fact: bool(fact.name))
+        return next((fact.detail for fact in attempts if isinstance(fact.detail, Induction)), None)
+
+    @property
+    def proof_status(self) -> str:
+        if self.is_proved:
+            return PROVED
+        return NOT_ASKED if self.induction is None and not self.is_unsafe_elsewhere else NOT_PROVED
+
+    @property
+    def proved_goals(self) -> list[str]:
+        """The `recovers` properties whose goal every quorum is proved to be able to reach."""
+        violated = {fact.name for fact in self.violations}
+        own = (fact for fact in self.facts if fact.method is Method.RECOVERY_PROOF and fact.scope.sizes == self.sizes)
+        return [fact.name for fact in own if fact.name not in violated]
+
+    @property
     def has_safety_answer(self) -> bool:
         """Whether the check has an answer, or safety is proved or holds in all runs within some bounds."""
-        scope = self.explored.safety
-        is_bounded = scope is not None and scope.steps is None
-        return self.proof.status == PROVED or self.explored.answer is not Answer.UNKNOWN or is_bounded
+        is_bounded = self.safety is not None and self.safety.steps is None
+        return self.is_proved or self.answer is not Answer.UNKNOWN or is_bounded
+
+    def add(self, *facts: Fact) -> SizeResult:
+        return replace(self, facts=(*self.facts, *facts))
 
 
 @immutable
@@ -158,30 +211,24 @@ class Comparison:
     timers: TimerAdvice | None = None
     is_stopped: bool = False
     """Whether a safety violation has ended the comparison, which then has no placements and no trials."""
-    failed_check: tuple[Cell, ...] = ()
+    failed_check: tuple[Refuted, ...] = ()
     """The violations that only the spec's first check or the test of the timers has found."""
     check_problem: str = ""
     """The first check's violation with the command that shows the run, or the reason why that check has no answer."""
 
     @property
     def is_violated(self) -> bool:
-        return bool(self.failed_check) or any(size.explored.answer is Answer.VIOLATED for size in self.all_sizes)
+        return bool(self.failed_check) or any(size.violations for size in self.all_sizes)
 
     @property
     def all_sizes(self) -> tuple[SizeResult, ...]:
         return (*self.of_sizes, *(size for size in self.placed_sizes if all(size is not own for own in self.of_sizes)))
 
-    def add_failed_check(self, cells: Sequence[Cell], problem: str) -> Comparison:
-        """Return the comparison with these violations, which also mark each compared size that they concern."""
-
-        def mark(size: SizeResult) -> SizeResult:
-            cell = next((cell for cell in cells if cell.size == size.sizes), None)
-            if cell is None:
-                return size
-            explored = replace(size.explored, answer=Answer.VIOLATED, reason=cell.reason, violated=cell.name)
-            return replace(size, explored=explored)
-
-        return replace(self, of_sizes=tuple(map(mark, self.of_sizes)), failed_check=tuple(cells), check_problem=problem)
+    def add_failed_check(self, violations: Sequence[Refuted], problem: str) -> Comparison:
+        """Return the comparison with these violations, each of which also counts for its size."""
+        sizes = (size.add(*(fact for fact in violations if fact.scope.sizes == size.sizes)) for size in self.of_sizes)
+        trusted = drop_contradicted_proofs(self.protocol, list(sizes))
+        return replace(self, of_sizes=trusted, failed_check=tuple(violations), check_problem=problem)
 
     def add_timer_advice(self, advice: TimerAdvice | None) -> Comparison:
         """Return the comparison with the advice, and with any violation that the current timers cause."""
@@ -189,14 +236,22 @@ class Comparison:
         if advice is None or advice.ground is None or not advice.own_failing_goal:
             return advised
         goal, sizes = advice.own_failing_goal, tuple(advice.ground.sizes.values())
-        cell = Cell(goal, sizes, Mark.VIOLATED, reason=f"{goal} fails with these timers and round trips")
-        return replace(advised, failed_check=(*self.failed_check, cell))
+        reason = f"{goal} fails with these timers and round trips"
+        fact = Refuted(goal, Scope.of_spec(self.protocol, sizes), Method.TIMELY_RUNS, reason)
+        return replace(advised, failed_check=(*self.failed_check, fact))
 
     def get_size(self, placement: Placement) -> SizeResult:
         """Return the results for the placement's nodes that do not depend on the failures of zones."""
         if self.placed_sizes:
             return self.placed_sizes[[own.layout for own in self.placements].index(placement.layout)]
         return next(size for size in self.of_sizes if size.nodes == sum(placement.layout.counts))
+
+
+def drop_contradicted_proofs(protocol: Protocol, sizes: Sequence[SizeResult]) -> tuple[SizeResult, ...]:
+    """Return the sizes without any proof if their ledger trusts none."""
+    if not Ledger(protocol, (fact for size in sizes for fact in (*size.violations, *size.facts))).contradictions:
+        return tuple(sizes)
+    return tuple(replace(size, facts=tuple(f for f in size.facts if not isinstance(f, Proved))) for size in sizes)
 
 
 def merge_comparisons(parts: Sequence[Comparison], nodes: Sequence[int], layouts: Sequence[Layout]) -> Comparison:

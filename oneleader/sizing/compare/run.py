@@ -33,7 +33,7 @@ def run_comparison(request: Request, listener: Listener, run: RunContext) -> Com
         EngineUnavailableError: No engine can search the spec.
     """
     start_time = time.monotonic()
-    record = Record(request, listener)
+    record = Record(request, listener, run)
     _require_bounds(record, request.build_options(record.settings, run))
     runner = _Runner(record, run)
     with record.cleanup:

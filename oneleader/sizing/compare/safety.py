@@ -13,18 +13,18 @@ from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.budgets import CHECK_THRESHOLD_STATES
 from oneleader.modelcheck.base.store.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
+from oneleader.modelcheck.decide.inquiry import decide
+from oneleader.modelcheck.decide.request import Request
+from oneleader.modelcheck.decide.search_plans import CHEAP_SEARCH
 from oneleader.modelcheck.evidence.outcome import Status, raise_if_interrupted
 from oneleader.modelcheck.evidence.table import Answer
-from oneleader.modelcheck.proof.explain.saved_violations import drop_liveness, save_violation
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.models import describe_bounds, describe_sizes
 from oneleader.modelcheck.search.options import EngineOptions, Options, build_default_options
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
 from oneleader.modelcheck.search.schedule.checks import plan_models, recall_check
-from oneleader.modelcheck.search.schedule.plan import REFUTATION
-from oneleader.modelcheck.search.schedule.runner import Runner
-from oneleader.modelcheck.search.schedule.tasks import Request
 from oneleader.modelcheck.search.verdict import Exploration
+from oneleader.modelcheck.semantics.properties import drop_liveness
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.sizing.compare.check_results import (
     UNCHECKED,
@@ -112,24 +112,23 @@ def search_briefly(protocol: Protocol, row: Row, sizes: tuple[int, ...], options
 
 
 def refute(protocol: Protocol, row: Row, options: Options) -> tuple[Trace | None, bool]:
-    """Run `REFUTATION` for the one size of a row. Return a run that violates safety, and whether the row has none.
+    """Run the cheap search for the one size of a row. Return a run that violates safety, and whether the row has none.
 
     Raises KeyboardInterrupt.
     """
-    check = Check("compare", (row,))
-    default = build_default_options(ScheduleProver(), options.limits.threads).with_run(options.run.quiet())
-    options = replace(default, network=protocol.network).with_limits(memory_bytes=options.limits.memory_bytes)
-    scope = WalkScope(row.sizes, checks=protocol.checks)
-    seconds = budgets.COMPARISON_REFUTATION_SECONDS
-    runner = Runner(Request(protocol, (check,), options, is_reuse_enabled(), seconds, asks_liveness=False, walks=scope))
-    runner.run(REFUTATION)
-    raise_if_interrupted(runner)
-    entries = [entry for entry in runner.agenda.record.entries if not entry.model.for_proofs]
-    found = (*(entry.result for entry in runner.agenda.record.entries), runner.agenda.walks.beyond)
-    trace = next((item.trace for item in found if item is not None and item.trace is not None), None)
-    if trace is not None:
-        save_violation(protocol, trace, options.run)
-    return trace, trace is None and not protocol.timed and all(entry.is_safe for entry in entries)
+    default = build_default_options(ScheduleProver(), options.limits.threads)
+    request = Request(
+        protocol,
+        (Check("compare", (row,)),),
+        replace(default, network=protocol.network).with_limits(memory_bytes=options.limits.memory_bytes),
+        walks=WalkScope(row.sizes, checks=protocol.checks),
+        asks_liveness=False,
+        model_seconds=budgets.COMPARISON_REFUTATION_SECONDS,
+    )
+    inquiry = decide(request, CHEAP_SEARCH, options.run.quiet())
+    raise_if_interrupted(inquiry)
+    trace = next((fact.run for fact in inquiry.ledger.violations if fact.run is not None), None)
+    return trace, trace is None and not protocol.timed and inquiry.has_searched_safety
 
 
 def try_other_founders(

@@ -9,7 +9,6 @@ from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds
 from oneleader.modelcheck.search.schedule.checks import Options
 from oneleader.sizing.compare.check_results import CheckSummary, SafetyScope, check_size
-from oneleader.sizing.compare.result import PROVED, ProofStatus
 from oneleader.sizing.compare.safety import add_safety, try_other_founders
 from oneleader.spec.protocol import Protocol, Row
 
@@ -26,8 +25,8 @@ def check_after(
     row: Row,
     nodes: int,
     options: Options,
-    proof: ProofStatus,
     *,
+    is_proved: bool = False,
     has_held: bool = False,
     whole: CheckSummary | None = None,
     floods: bool = False,
@@ -36,7 +35,7 @@ def check_after(
 
     `has_held` tells that an earlier `check` has covered the size. `whole` is the result of `check_size`, if known.
     """
-    sizes, is_proved = sizes_of(protocol, nodes), proof.status == PROVED
+    sizes = sizes_of(protocol, nodes)
     is_hopeless = smaller is not None and smaller.answer is Answer.UNKNOWN and not smaller.is_whole
     is_brief = (is_proved and not options.limits.seconds) or (is_hopeless and options.limits.max_states)
     if is_brief:

@@ -7,11 +7,12 @@ from contextlib import AbstractContextManager, suppress
 from dataclasses import replace
 
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
+from oneleader.modelcheck.decide.inquiry import open_ledger
+from oneleader.modelcheck.decide.known_runs import RunFilter, find_run
 from oneleader.modelcheck.evidence.outcome import raise_if_interrupted
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.fault_tolerance.engines import Engines, open_engines
 from oneleader.modelcheck.fault_tolerance.scenarios import Scenario, describe_scenario
-from oneleader.modelcheck.proof.explain.saved_violations import load_violation
 from oneleader.modelcheck.proof.search.recovery.extend import is_election_promising
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.random_runs.timely_runs import list_timely_findings
@@ -22,7 +23,8 @@ from oneleader.modelcheck.source_check.background import check_source
 from oneleader.sizing.compare import safety
 from oneleader.sizing.compare.check_results import CheckSummary, SafetyScope, check_size
 from oneleader.sizing.compare.number_format import join_words
-from oneleader.sizing.compare.record import Cells, Record, ToleranceEvidence
+from oneleader.sizing.compare.proofs import find_violation
+from oneleader.sizing.compare.record import Cells, Record, ToleranceEvidence, state_timely_failures
 from oneleader.sizing.compare.sizes import check_after
 from oneleader.sizing.compare.tolerance import evaluate_tolerance
 from oneleader.spec.protocol import Check, Protocol, Row
@@ -34,7 +36,8 @@ def load_stored_results(record: Record, cells: Cells, run: RunContext) -> Cells:
     """Look for a complete check and for a violation from earlier commands."""
     protocol, row = record.request.protocol, replace(record.request.row, sizes=(cells.sizes,))
     has_check = safety.has_stored_check(protocol, row, run.jobs)
-    return replace(cells, has_stored_check=has_check, earlier_run=load_violation(protocol, [cells.nodes], run))
+    earlier_run = find_run(protocol, run, RunFilter([cells.sizes], asks_liveness=False))
+    return replace(cells, has_stored_check=has_check, earlier_run=earlier_run)
 
 
 def search_small(record: Record, cells: Cells, run: RunContext) -> Cells:
@@ -62,19 +65,29 @@ def take_timely_runs(record: Record, cells: Cells, run: RunContext) -> Cells:
     scope = WalkScope((cells.sizes,), checks=(Check("compare", (request.row,)),))
     with suppress(OutOfTimeError):
         limited = run.within(record.settings.seconds or None)
-        return replace(cells, timely=list_timely_findings(request.protocol, limited, scope))
+        timely = list_timely_findings(request.protocol, limited, scope)
+        open_ledger(request.protocol, run).add(*state_timely_failures(timely))
+        return replace(cells, timely=timely)
     return cells
 
 
 def check(record: Record, cells: Cells, run: RunContext) -> Cells:
     """Decide the properties of a size with the full limits, or else its safety within lower bounds."""
     smaller = next((other.checked for other in reversed(record.list_smaller(cells))), None)
-    proof, is_proved = record.get_proof(cells), record.is_proved(cells)
+    is_proved = record.is_proved(cells)
     has_held, floods = cells.has_stored_check and not is_proved, record.request.floods and not is_proved
 
     def search(protocol: Protocol, row: Row, _: tuple[int, ...], options: Options) -> CheckSummary:
         return check_after(
-            smaller, protocol, row, cells.nodes, options, proof, has_held=has_held, whole=cells.whole, floods=floods
+            smaller,
+            protocol,
+            row,
+            cells.nodes,
+            options,
+            is_proved=is_proved,
+            has_held=has_held,
+            whole=cells.whole,
+            floods=floods,
         )
 
     question = "compared check", smaller and replace(smaller, seconds=0.0), is_proved, has_held, floods
@@ -202,4 +215,4 @@ def withdraw_proofs(record: Record, _: RunContext) -> str:
 def _describe_proofs(record: Record) -> str:
     if proved := [str(nodes) for nodes, cells in record.cells.items() if record.is_proved(cells)]:
         return f"proved for {join_words(proved)}"
-    return NO_ANSWER if record.proofs.violation is None else Answer.VIOLATED.value
+    return NO_ANSWER if find_violation(record.proofs) is None else Answer.VIOLATED.value

@@ -28,7 +28,7 @@ from oneleader.sizing.compare.number_format import (
     format_rough_time,
     join_words,
 )
-from oneleader.sizing.compare.result import Comparison, ProofStatus
+from oneleader.sizing.compare.result import NOT_ASKED, Comparison
 from oneleader.sizing.compare.timer_advice import format_timer_advice
 from oneleader.sizing.compare.trials import Elections
 from oneleader.sizing.compare.unaided import WITHOUT_INPUTS, list_forbidden_inputs, list_input_needs, withhold_inputs
@@ -280,12 +280,12 @@ def _list_notes(comparison: Comparison) -> Iterator[str]:
     if any(size.quorum is None for size in sizes):
         yield "The quorum and the write latency are shown only if the spec uses one `quorum(...)` for all nodes."
     reasons = {result.reason for size in sizes for result in size.tolerance.unknown}
-    reasons |= {size.explored.reason for size in sizes if not size.has_safety_answer}
+    reasons |= {size.reason for size in sizes if not size.has_safety_answer}
     stuck = [size for size in sizes if size.tolerance.crashes[0].answer is Survival.DOES_NOT]
     if stuck:
         yield "The availability of a cluster that can get stuck without any crash is unknown."
-    if reasons and len(stuck) < len(sizes) and all(size.explored.answer is not Answer.VIOLATED for size in sizes):
-        could_prove = any(not size.has_safety_answer and size.proof == ProofStatus() for size in sizes)
+    if reasons and len(stuck) < len(sizes) and all(size.answer is not Answer.VIOLATED for size in sizes):
+        could_prove = any(not size.has_safety_answer and size.proof_status == NOT_ASKED for size in sizes)
         options = f"{'--prove, ' if could_prove else ''}--time, --memory or other --bounds"
         yield f"Some results are unknown: {'; '.join(sorted(reasons)[:3])}. Try {options}."
 

@@ -1,78 +1,82 @@
-"""Fill the table of properties against sizes with the results of a comparison."""
+"""State the results of a comparison as facts, and name the grades that it requires."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
 
-from oneleader.modelcheck.evidence.table import Answer, Cell, Mark, Table, join_cases, merge_tables
+from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Proved, Refuted, Scope, Searched, Tested
+from oneleader.modelcheck.evidence.ledger import Grades, Ledger
+from oneleader.modelcheck.evidence.scopes import list_safety_questions
+from oneleader.modelcheck.evidence.table import Answer, Mark, Table
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.liveness.models.needs import describe_needs
-from oneleader.modelcheck.semantics.properties import FAILURE, property_names
+from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.sizing.compare.columns import Column, list_columns
-from oneleader.sizing.compare.result import PROVED, Comparison, SizeResult
-from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind, Protocol
+from oneleader.sizing.compare.result import Comparison, SizeResult
+from oneleader.spec.protocol import LIVENESS_KINDS
 
 ELECTIONS = "fault_tolerance"
 """The row for the claim that a leader can be elected after each failure that counts as tolerated."""
 TIMEOUTS_PER_TRIAL = 4
 """A trial that has lasted for fewer of the longest timeouts may only be slow."""
-EVIDENCE_MARKS = {"proved": Mark.PROVED, "checked": Mark.CHECKED, "tested": Mark.TESTED, "none": Mark.UNKNOWN}
+GRADES: Grades = {Method.SEARCH: Mark.CHECKED, Method.FAULT_SCENARIOS: Mark.TESTED}
+"""Each size needs safety within some bounds, and a test of its fault tolerance."""
+KINDS: dict[str, type[Proved | Searched | Tested]] = {"proved": Proved, "checked": Searched, "tested": Tested}
 
 
 def tabulate_comparison(comparison: Comparison) -> Table:
-    """Return the table. It requires safety within some bounds, and a test of the fault tolerance, for each size."""
-    protocol, sizes = comparison.protocol, comparison.all_sizes
-    checked = (cell for size in sizes for cell in _list_properties(protocol, size, comparison.assumptions.within))
+    return collect_facts(comparison).tabulate(GRADES)
+
+
+def collect_facts(comparison: Comparison) -> Ledger:
+    protocol, bounds = comparison.protocol, comparison.assumptions.within
+    checked = (fact for size in comparison.all_sizes for fact in _state_properties(size, bounds))
     elections = (_judge_elections(comparison, column) for column in list_columns(comparison))
-    failed = Table(protocol, comparison.failed_check)
-    return merge_tables(join_cases(protocol, checked), join_cases(protocol, elections), failed)
+    return Ledger(protocol, (*checked, *elections, *comparison.failed_check))
 
 
-def _list_properties(protocol: Protocol, size: SizeResult, bounds: str) -> Iterator[Cell]:
-    check = size.explored
-    if check.answer is Answer.VIOLATED:
-        yield Cell(check.violated or FAILURE, size.sizes, Mark.VIOLATED, reason=check.reason)
-    kinds = {claim.name: claim.kind for claim in protocol.properties}
-    excluded = {
-        claim.name: f"without {' or '.join(sorted(kind.value for kind in claim.without))}"
-        for claim in protocol.properties
-        if claim.without
-    }
-    for name in (name for name in property_names(protocol) if kinds.get(name) is not PropertyKind.REACHABLE):
-        conditions = tuple(filter(None, [excluded.get(name), describe_needs(size.needs.get(name, ()))]))
-        if kinds.get(name) not in LIVENESS_KINDS:
-            yield replace(_judge_safety(name, size, bounds), conditions=conditions)
-        elif name in size.proof.recovers:
-            yield Cell(name, size.sizes, Mark.PROVED, conditions)
-        elif check.answer is Answer.HOLDS:
-            yield Cell(name, size.sizes, Mark.TESTED if name in check.tested else Mark.CHECKED, conditions, (bounds,))
+def _state_properties(size: SizeResult, bounds: str) -> Iterator[Fact]:
+    yield from size.violations
+    declared = {claim.name: claim for claim in size.protocol.properties}
+    safety = dict(list_safety_questions(size.protocol, size.sizes))
+    scope = Scope.of_spec(size.protocol, size.sizes, bounds)
+    for name in property_names(size.protocol):
+        without = sorted(kind.value for kind in declared[name].without) if name in declared else []
+        excluded = f"without {' or '.join(without)}" if without else ""
+        conditions = tuple(filter(None, [excluded, describe_needs(size.needs.get(name, ()))]))
+        if name in safety:
+            yield _judge_safety(name, size, safety[name], bounds, conditions)
+        elif name in size.proved_goals:
+            yield Proved(name, replace(scope, bounds=""), Method.RECOVERY_PROOF, conditions)
+        elif size.answer is Answer.HOLDS and declared[name].kind in LIVENESS_KINDS:
+            yield (Tested if name in size.explored.tested else Searched)(name, scope, Method.SEARCH, conditions)
 
 
-def _judge_safety(name: str, size: SizeResult, bounds: str) -> Cell:
-    scope = size.explored.safety
-    if size.proof.status == PROVED:
-        return Cell(name, size.sizes, Mark.PROVED)
-    if not size.has_safety_answer or (scope is None and size.explored.answer is Answer.VIOLATED):
-        return Cell(name, size.sizes, Mark.UNKNOWN, reason=size.explored.reason, required=Mark.CHECKED)
-    return Cell(name, size.sizes, Mark.CHECKED, bounds=((scope and scope.lower_bounds) or bounds,))
+def _judge_safety(name: str, size: SizeResult, scope: Scope, bounds: str, conditions: tuple[str, ...]) -> Fact:
+    if size.is_proved:
+        return Proved(name, scope, Method.INDUCTION, conditions)
+    if not size.has_safety_answer or (size.safety is None and size.answer is Answer.VIOLATED):
+        return Open(name, scope, Method.SEARCH, size.reason)
+    scope = replace(scope, bounds=(size.safety and size.safety.lower_bounds) or bounds)
+    return Searched(name, scope, Method.SEARCH, conditions, detail=size.explored)
 
 
-def _judge_elections(comparison: Comparison, column: Column) -> Cell:
-    size, tolerance = column.size, column.size.tolerance
+def _judge_elections(comparison: Comparison, column: Column) -> Fact:
+    tolerance = column.size.tolerance
+    subject = ELECTIONS, Scope.of_spec(comparison.protocol, column.size.sizes), Method.FAULT_SCENARIOS
     if all(own.tolerance.crashes[0].answer is Survival.DOES_NOT for own in comparison.all_sizes):
-        return Cell(
-            ELECTIONS, size.sizes, Mark.VIOLATED, reason="no size can always elect a leader, even without failures"
-        )
+        return Refuted(*subject, "no size can always elect a leader, even without failures")
     if column.has_failed_trials and (column.unaided or column).tolerated:
         elections, reason = column.elections, "some simulated elections found no leader"
         if elections is not None and elections.limit >= TIMEOUTS_PER_TRIAL * _find_longest_timeout(comparison):
-            return Cell(ELECTIONS, size.sizes, Mark.VIOLATED, reason=reason)
-        return Cell(ELECTIONS, size.sizes, Mark.UNKNOWN, reason=reason, required=Mark.TESTED)
+            return Refuted(*subject, reason)
+        return Open(*subject, reason)
     if tolerance.unknown:
-        return Cell(ELECTIONS, size.sizes, Mark.UNKNOWN, reason=tolerance.unknown[0].reason, required=Mark.TESTED)
-    conditions = tuple(filter(None, [describe_needs(tolerance.needs)]))
-    return Cell(ELECTIONS, size.sizes, EVIDENCE_MARKS[tolerance.evidence], conditions)
+        return Open(*subject, tolerance.unknown[0].reason)
+    if tolerance.evidence not in KINDS:
+        return Open(*subject, "", is_optional=True)
+    return KINDS[tolerance.evidence](*subject, tuple(filter(None, [describe_needs(tolerance.needs)])))
 
 
 def _find_longest_timeout(comparison: Comparison) -> float:

@@ -9,6 +9,7 @@ from msgspec import structs
 
 from oneleader.api.checking import CheckResult, add_default_engine, plan_checks, run_checks
 from oneleader.api.errors import make_run
+from oneleader.modelcheck.decide.request import Listener
 from oneleader.modelcheck.evidence.table import Table
 from oneleader.modelcheck.render.report import describe_coverage_gaps
 from oneleader.modelcheck.render.summary import describe_passed_size, state_answer
@@ -43,7 +44,8 @@ def check_spec(settings: Settings, send: Callable[[Progress], None]) -> SearchRe
 
     run = make_run(lambda line: send(Progress(text=line)))
     run.report("compiling")
-    result = run_checks(replace(plan, options=add_default_engine(plan.options, run)), run, on_passed=announce_size)
+    plan = replace(plan, options=add_default_engine(plan.options, run), listener=Listener(on_size=announce_size))
+    result = run_checks(plan, run, announces_sizes=False)
     found = SearchResult(
         answer=result.answer,
         headline=state_answer(result.findings),

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import msgspec
 
+from oneleader.modelcheck.base.run import ORIGIN_VARIABLE
 from oneleader.modelcheck.evidence.table import BAD_INPUT, EXIT_STATUS, Answer
 from oneleader.modelcheck.render.verdict_schema import VerdictFile
 from oneleader.spec.immutable import immutable
@@ -73,10 +74,12 @@ class Workbench:
             _signal_group(pid, signal.SIGKILL)
         shutil.rmtree(self.folder, ignore_errors=True)
 
-    async def start(self, *arguments: str, together: bool = False) -> asyncio.subprocess.Process:
+    async def start(
+        self, *arguments: str, together: bool = False, origin: Path | None = None
+    ) -> asyncio.subprocess.Process:
         """Start Oneleader in its own process group, so that it can be killed with its children.
 
-        If `together` is true, standard error is merged into standard output.
+        If `together` is true, standard error is merged into standard output. `origin` is the file of a checked copy.
         """
         process = await asyncio.create_subprocess_exec(
             *command(*arguments),
@@ -84,6 +87,7 @@ class Workbench:
             stdout=asyncio.subprocess.PIPE,
             stderr=asyncio.subprocess.STDOUT if together else asyncio.subprocess.PIPE,
             start_new_session=True,
+            env=None if origin is None else os.environ | {ORIGIN_VARIABLE: str(origin)},
         )
         self.running.add(process.pid)
         return process
@@ -110,7 +114,7 @@ class Workbench:
         folder.mkdir(parents=True)  # the system may have cleaned its temporary directory
         spec, trace = folder / (file.name if file is not None else "spec.elect"), folder / "counterexample.json"
         spec.write_bytes(text.encode(errors="replace"))
-        process = await self.start("check", str(spec), "--json", "--trace", str(trace), "--progress")
+        process = await self.start("check", str(spec), "--json", "--trace", str(trace), "--progress", origin=file)
         assert process.stdout is not None and process.stderr is not None
         try:
             errors, printed = await asyncio.gather(_read_errors(process.stderr, notify), process.stdout.read())

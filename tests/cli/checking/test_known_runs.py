@@ -8,18 +8,15 @@ from oneleader import api
 from oneleader.cli.checking import last_counterexample
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError
+from oneleader.modelcheck.decide.known_runs import RUNS, find_run, may_have_runs
+from oneleader.modelcheck.decide.run_files import write_violation
 from oneleader.modelcheck.liveness.counterexamples import replay
 from oneleader.modelcheck.liveness.counterexamples.dead_end_check import DeadEndCheck
-from oneleader.modelcheck.proof.explain.saved_violations import (
-    VIOLATIONS,
-    load_violation,
-    may_have_violations,
-    write_violation,
-)
 from oneleader.modelcheck.replay.run import replay as replay_saved
 from oneleader.modelcheck.replay.trace_file import read_trace
 from tests.cli.elections import TINY_BROKEN
 from tests.support.commands import HOLDS, VIOLATED, run_cli
+from tests.support.known_runs import find_unsafe_run
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("reused_results", "quickly_compiled")]
 
@@ -151,7 +148,7 @@ def test_edit_that_excludes_the_last_counterexample_passes(claim, old, new, tmp_
         assert result.returncode == status
     assert ("still fails" in result.stderr) == old.startswith("quick")
     # A row that excludes a fault does not make the spec safe under it, so the run stays for the other commands.
-    assert may_have_violations(api.parse(edited), DEFAULT_RUN) == claim.startswith("safety")
+    assert may_have_runs(api.parse(edited), DEFAULT_RUN) == claim.startswith("safety")
 
 
 def test_run_with_founders_that_no_check_has_is_left_to_the_other_commands():
@@ -209,7 +206,7 @@ def test_uncovered_run_survives_edits_until_it_is_fixed(command, tmp_path):
     assert run(late.replace("300 ms", "200 ms"), *command) == VIOLATED
     assert run(late.replace("safety few", "safety renamed"), *command) == VIOLATED
     assert run(late.replace("round + 1", "min(round + 1, 2)"), "check") == HOLDS
-    assert not may_have_violations(api.load(tmp_path / "my.elect"), DEFAULT_RUN)
+    assert not may_have_runs(api.load(tmp_path / "my.elect"), DEFAULT_RUN)
 
 
 FOURTH = (
@@ -249,7 +246,7 @@ def test_edited_file_inherits_a_run_if_and_only_if_it_still_fails(text, within, 
     assert api.check(load_edit(tmp_path / "my.elect", text), within=within).exit_status == VIOLATED
     assert change[0] in text
     edited = load_edit(tmp_path / "my.elect", text.replace(*change))
-    assert (load_violation(edited, [None], DEFAULT_RUN, with_liveness=True) is not None) == still_fails
+    assert (find_run(edited, DEFAULT_RUN) is not None) == still_fails
 
 
 def test_run_outlasts_another_file_of_that_name_a_renamed_step_and_a_time_limit(tmp_path, monkeypatch):
@@ -257,10 +254,10 @@ def test_run_outlasts_another_file_of_that_name_a_renamed_step_and_a_time_limit(
     path = Path("my.elect")
     assert api.check(load_edit(path, LATE), within=DEEP).exit_status == VIOLATED
     fixed = LATE.replace("!= 9", "!= 99")
-    assert load_violation(api.parse(fixed, name="my.elect"), [None], DEFAULT_RUN) is None
-    assert load_violation(load_edit(path, LATE.replace("action add", "action bump")), [None], DEFAULT_RUN) is None
-    assert load_violation(load_edit(path, fixed), [None], DEFAULT_RUN.until(0.0)) is None
-    assert load_violation(load_edit(path, LATE.replace(*UNRELATED)), [None], DEFAULT_RUN) is not None
+    assert find_unsafe_run(api.parse(fixed, name="my.elect")) is None
+    assert find_unsafe_run(load_edit(path, LATE.replace("action add", "action bump"))) is None
+    assert find_unsafe_run(load_edit(path, fixed), run=DEFAULT_RUN.until(0.0)) is None
+    assert find_unsafe_run(load_edit(path, LATE.replace(*UNRELATED))) is not None
 
 
 @pytest.mark.parametrize("claim", ["recovers ends:", "recovers ends with a quorum:"])
@@ -269,8 +266,8 @@ def test_fixed_dead_end_is_forgotten_without_a_search(claim, tmp_path, monkeypat
     assert api.check(load_edit(tmp_path / "my.elect", text), within=LARGE).exit_status == VIOLATED
     monkeypatch.setattr(replay, "_explore_suffix", lambda *_: pytest.fail("the states were searched"))
     fixed = load_edit(tmp_path / "my.elect", text.replace("!= 4", "!= 9"))
-    assert load_violation(fixed, [None], DEFAULT_RUN, with_liveness=True) is None
-    assert not may_have_violations(fixed, DEFAULT_RUN)
+    assert find_run(fixed, DEFAULT_RUN) is None
+    assert not may_have_runs(fixed, DEFAULT_RUN)
     assert not caplog.records
 
 
@@ -281,12 +278,12 @@ def test_undecided_run_is_kept_and_named_until_a_check_covers_it(name, tmp_path,
     monkeypatch.setattr(budgets, "REPLAY_SECONDS", 0.0)
     edited = load_edit(tmp_path / "my.elect", text.replace(*UNRELATED))
     for _ in range(2):
-        assert load_violation(edited, [None], DEFAULT_RUN, with_liveness=True) is None
-    assert may_have_violations(edited, DEFAULT_RUN)
+        assert find_run(edited, DEFAULT_RUN) is None
+    assert may_have_runs(edited, DEFAULT_RUN)
     (warning,) = caplog.messages
     covered = load_edit(tmp_path / "my.elect", f"{edited.source.text}check more: {warning.rpartition(': ')[2]}\n")
-    assert load_violation(covered, [None], DEFAULT_RUN, with_liveness=True) is None
-    assert not may_have_violations(covered, DEFAULT_RUN)
+    assert find_run(covered, DEFAULT_RUN) is None
+    assert not may_have_runs(covered, DEFAULT_RUN)
     assert api.check(covered).exit_status == VIOLATED
 
 
@@ -305,9 +302,9 @@ def test_dead_end_of_the_same_spec_counts_if_its_replay_is_undecided(module, lim
     assert api.check(protocol, within=within).exit_status == VIOLATED
     monkeypatch.setattr(module, limit, 0)
     monkeypatch.setattr(DeadEndCheck, "is_unreachable", lambda *_: False)
-    assert load_violation(protocol, [None], DEFAULT_RUN, with_liveness=True).violation.property == "ends"
+    assert find_run(protocol, DEFAULT_RUN).violation.property == "ends"
 
 
 def test_no_run_is_too_long_to_store():
-    VIOLATIONS.save("key", text := "step" * 5_000_000)
-    assert VIOLATIONS.load("key") == text
+    RUNS.save("key", text := "step" * 5_000_000)
+    assert RUNS.load("key") == text

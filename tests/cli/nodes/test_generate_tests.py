@@ -17,7 +17,6 @@ from oneleader.api.vetting import Vetting
 from oneleader.cli.nodes import preflight
 from oneleader.cli.output import file_sets
 from oneleader.cli.output.console import write
-from oneleader.modelcheck.evidence.table import Table
 from oneleader.outputs import kinds
 from tests.paths import ROOT
 from tests.support.commands import Result, run_cli, run_cli_process
@@ -103,7 +102,7 @@ def test_generated_tests_pass_for_raft(raft: Path) -> None:
 @pytest.mark.parametrize("name", OTHERS)
 def test_generated_tests_pass_for_each_protocol(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     # `test_known_specs.py` says which specs are refused. The search for a violation does not affect these files.
-    monkeypatch.setattr(preflight, "vet", lambda protocol, *_, **__: Vetting(Table(protocol), is_safe=True))
+    monkeypatch.setattr(preflight, "vet", lambda protocol, *_, **__: Vetting(is_safe=True))
     spec = f"spec/protocols/{name}.elect"
     done = generate("--out", str(tmp_path / "elected"), "--with-tests", str(tmp_path / "tests"), spec=spec)
     assert done.returncode == DONE

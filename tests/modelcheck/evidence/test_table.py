@@ -51,11 +51,6 @@ def test_cell_is_as_weak_as_its_weakest_case():
     assert [join_cases(SPEC, [checked, other]).exit_status for other in (tested, OPEN)] == [0, 3]
 
 
-def test_optional_table_fails_only_for_a_violation():
-    table = Table(SPEC, (OPEN,), unfinished=("interrupted",))
-    assert [item.make_optional().exit_status for item in (table, merge(Cell("s", FIVE, Mark.VIOLATED)))] == [0, 1]
-
-
 def test_table_is_shown_only_if_a_mark_depends_on_the_size():
     agreeing = Cell("s", THREE, Mark.CHECKED), Cell("r", THREE, Mark.TESTED), Cell("s", FIVE, Mark.CHECKED)
     assert not list(format_differences(merge(*agreeing), 80))

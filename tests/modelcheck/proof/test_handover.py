@@ -16,16 +16,15 @@ from types import SimpleNamespace
 import pytest
 
 from oneleader import api
-from oneleader.api import proving
 from oneleader.cli.proving import prove as command
 from oneleader.modelcheck.base import budgets, cpu_budget
 from oneleader.modelcheck.base.jobs import Mailbox
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.scheduler import Reason
+from oneleader.modelcheck.decide import explanations, proof_plan, refutation
 from oneleader.modelcheck.proof import diagnosis, handover, induction
 from oneleader.modelcheck.proof import prove as driver
 from oneleader.modelcheck.proof.diagnosis import find_inductive_subset
-from oneleader.modelcheck.proof.explain import explanations, refutation
 from oneleader.modelcheck.proof.explain.findings import Findings
 from oneleader.modelcheck.proof.invariants.common.backward_search import BackwardSearch
 from oneleader.modelcheck.proof.invariants.common.inferred_clauses import FoundClauses, keep_well_typed, merge_clauses
@@ -172,7 +171,7 @@ def test_nothing_is_announced_before_the_rewrites_have_been_checked(monkeypatch,
         raise api.InputError("the rewritten spec differs")
 
     announced = record_announcements(monkeypatch)
-    monkeypatch.setattr(proving, "check_proof_against_text", reject)
+    monkeypatch.setattr(proof_plan, "check_proof_against_text", reject)
     assert run_prove(tmp_path, STAGES + ORDERED, "--sizes", "2,3", "--no-search").returncode == 2
     assert announced == []
 

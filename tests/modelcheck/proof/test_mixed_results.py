@@ -9,8 +9,8 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.scheduler import Reason
+from oneleader.modelcheck.decide import refutation
 from oneleader.modelcheck.proof import induction
-from oneleader.modelcheck.proof.explain import counterexamples, refutation
 from oneleader.modelcheck.proof.fixed_sizes import FixedSizeProver
 from oneleader.modelcheck.proof.invariants.common.inferred_clauses import LEARNED_ROLE
 from oneleader.modelcheck.proof.search import searches, stored_proofs
@@ -23,11 +23,11 @@ from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN
 from oneleader.report.proofs import build_proof_sections, list_proved_properties
-from oneleader.sizing.compare.result import NOT_PROVED, PROVED
+from oneleader.sizing.compare.proofs import find_violation
 from tests.modelcheck.proof.controls_support import assert_refuted, prove_as_written
 from tests.modelcheck.proof.invariants.ic3.specs_support import CERTIFICATE, OWN, load_commits
 from tests.modelcheck.proof.trusted.certificate.write_support import changed, rechecked
-from tests.sizing.compare.made import prove_sizes
+from tests.sizing.compare.made import is_proved, prove_sizes
 
 pytestmark = pytest.mark.slow
 
@@ -84,7 +84,7 @@ def test_mixed_result_is_certified_and_reused(tmp_path, monkeypatch):
     assert rechecked(tmp_path / "proof", protocol, 60).holds
     monkeypatch.delattr(FixedSizeProver, "run")
     compared = prove_sizes(protocol, (2,), RunContext(jobs=1), is_required=True)
-    assert compared.safety[2].status == PROVED
+    assert is_proved(protocol, compared, 2)
 
 
 @pytest.mark.exhaustive
@@ -95,13 +95,13 @@ def test_own_property_is_proved_unaided():
 @pytest.mark.usefixtures("failing_templates")
 def test_violation_beyond_the_checks_decides_the_verdict(monkeypatch):
     monkeypatch.setattr(refutation, "seek_violation", lambda *_: None)
-    monkeypatch.setattr(counterexamples, "explore_checks", lambda *_, **__: None)
+    monkeypatch.setattr(refutation, "explore_requested_sizes", lambda *_, **__: None)
     protocol = api.parse("protocol late\nprocess node:\n    x: nat = 0\naction go: x := x + 1\nsafety low: x < 12\n")
     result = api.prove(protocol, sizes=[2], jobs=2)
     assert (result.to_json()["exit_status"], len(result.counterexample)) == (1, 12)
     assert "low" in result.to_text().splitlines()[-1]
     compared = prove_sizes(protocol, (2,), RunContext(jobs=1), is_required=True)
-    assert (compared.safety[2].status, len(compared.violation)) == (NOT_PROVED, 12)
+    assert (is_proved(protocol, compared, 2), len(find_violation(compared))) == (False, 12)
 
 
 @pytest.mark.usefixtures("failing_templates")

@@ -8,8 +8,7 @@ import pytest
 from oneleader import api
 from oneleader.api import proving
 from oneleader.modelcheck.base.run import OutOfTimeError
-from oneleader.modelcheck.proof import prove
-from oneleader.modelcheck.proof.explain import counterexamples, refutation
+from oneleader.modelcheck.decide import proof_plan, refutation
 from oneleader.modelcheck.proof.search import searches
 from oneleader.modelcheck.proof.trusted.result import RecoveryGap
 from tests.golden import assert_golden
@@ -115,7 +114,7 @@ def test_later_check_runs_after_the_proof_and_still_decides_the_verdict(monkeypa
     result = api.prove(api.parse(text), sizes=[2, 3], progress=lines.append)
     assert (result.exit_status, result.counterexample.violated_property) == (1, "few_raised")
     assert [size["proved"] for size in result.to_json()["sizes"]] == [True, True]
-    assert lines.index("proving the safety properties") < lines.index(prove.STRATEGIES[-1].name)
+    assert lines.index("proving the safety properties") < lines.index(proof_plan.PROVE.steps[-1].name)
 
 
 def test_checks_that_never_finish_leave_time_for_the_proof(monkeypatch):
@@ -131,10 +130,12 @@ def test_checks_that_never_finish_leave_time_for_the_proof(monkeypatch):
 
 
 def test_incomplete_clauses_do_not_wait_for_the_large_checks(monkeypatch):
-    monkeypatch.setattr(counterexamples, "explore_checks", lambda *_, **__: pytest.fail("a whole check has started"))
+    monkeypatch.setattr(
+        refutation, "explore_requested_sizes", lambda *_, **__: pytest.fail("a whole check has started")
+    )
     lines, spec = [], api.parse(ELECTION + "check large: 5 nodes\n")
     assert api.prove(spec, sizes=[3], search=False, progress=lines.append).exit_status == 3
-    assert lines.count(prove.SEEK_VIOLATION.name) == 1
+    assert lines.count(proof_plan.SEEK_VIOLATION.name) == 1
 
 
 def test_whole_result_is_shown_before_a_long_check_and_ctrl_c_keeps_it(monkeypatch, tmp_path):
@@ -144,7 +145,7 @@ def test_whole_result_is_shown_before_a_long_check_and_ctrl_c_keeps_it(monkeypat
 
     monkeypatch.setattr(refutation, "seek_violation", lambda *_: None)
     monkeypatch.setattr(proving, "SHOW_PROOF_AFTER_SECONDS", 0.0)
-    monkeypatch.setattr(counterexamples, "explore_requested_sizes", interrupt)
+    monkeypatch.setattr(refutation, "explore_requested_sizes", interrupt)
     (tmp_path / "my.elect").write_text(ELECTION)
     result = run_cli("prove", "my.elect", "--nodes", "3", "--jobs", "1", "--json", cwd=tmp_path)
     assert (result.returncode, json.loads(result.stdout)["sizes"][0]["proved"]) == (130, True)

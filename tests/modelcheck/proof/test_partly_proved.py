@@ -7,9 +7,10 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.decide import explanations
+from oneleader.modelcheck.decide.proof_plan import open_proof, prove_or_refute
 from oneleader.modelcheck.proof import induction
-from oneleader.modelcheck.proof.explain import explanations
-from oneleader.modelcheck.proof.prove import ProofOptions, prove, prove_or_refute
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.search.searches import plan_searches
 from oneleader.modelcheck.proof.task import ProofTask
 from oneleader.modelcheck.proof.trusted.clauses import omit_properties
@@ -84,7 +85,7 @@ def test_unprovable_property_does_not_withhold_the_others(monkeypatch) -> None:
     text = Path(__file__).with_name("idioms").joinpath("rounds/vote_terms.elect").read_text(encoding="utf-8")
     protocol = check(Source("late_bug", text.replace("\nleader if", f"{LATE_BUG}\nleader if")))[0]
     task = ProofTask(protocol, protocol, ProofOptions((3,), search_seconds=3600.0), use_stored=False)
-    proof, failure = prove_or_refute(task, RunContext())
+    proof, failure = prove_or_refute(open_proof(task, RunContext()), RunContext())
     assert not proof.proved
     assert proof.not_decided == ["few_terms"]
     assert not proof.is_certifiable

@@ -14,10 +14,10 @@ from pysat.examples.genhard import PHP
 from oneleader import api
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError
 from oneleader.modelcheck.base.scheduler import Reason
+from oneleader.modelcheck.decide.explanations import explain_failed_proof
 from oneleader.modelcheck.proof import induction
 from oneleader.modelcheck.proof import prove as driver
 from oneleader.modelcheck.proof.explain import counterexamples
-from oneleader.modelcheck.proof.explain.explanations import explain_failed_proof
 from oneleader.modelcheck.proof.invariants.common.inferred_clauses import ProposedInvariant
 from oneleader.modelcheck.proof.invariants.common.search import Invariant
 from oneleader.modelcheck.proof.prove import ProofOptions, prove

@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.decide.proof_plan import tabulate_proof
 from oneleader.modelcheck.proof.explain import write_certificate
-from oneleader.modelcheck.proof.explain.facts import tabulate_proof
 from oneleader.modelcheck.proof.explain.write_certificate import save_certificate
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.trusted.certificate.layout import MANIFEST

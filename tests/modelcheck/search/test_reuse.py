@@ -200,7 +200,7 @@ def test_stored_result_is_not_reused_if_the_code_changed_after_its_import(search
 
 def test_violation_does_not_read_the_source_files(searches, monkeypatch):
     """Only storing its run does, which comes after the verdict."""
-    monkeypatch.setattr("oneleader.api.checking.save_violation", lambda *_: None)
+    monkeypatch.setattr("oneleader.modelcheck.decide.known_runs.keep_run", lambda *_: None)
     monkeypatch.setattr(reuse, "list_sources", lambda: pytest.fail("the source files were listed"))
     assert check(COUNTER, within="1 node, count <= 3").answer == "violated"
 

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.evidence.facts import Fact, Proved
+from oneleader.modelcheck.evidence.scopes import proves_size
 from oneleader.modelcheck.evidence.table import Answer as Verdict
 from oneleader.modelcheck.fault_tolerance.scenarios import (
     Answer,
@@ -15,9 +17,9 @@ from oneleader.modelcheck.proof.search.recovery.extend import is_election_promis
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.search.schedule.checks import Options
 from oneleader.sizing.compare.check_results import CheckSummary
-from oneleader.sizing.compare.proofs import Proofs, Prover
+from oneleader.sizing.compare.proofs import Prover
 from oneleader.sizing.compare.quorums import Quorum
-from oneleader.sizing.compare.result import Assumptions, Comparison, ProofStatus, SizeResult
+from oneleader.sizing.compare.result import Assumptions, Comparison, SizeResult
 from oneleader.sizing.compare.sizes import sizes_of
 from oneleader.sizing.compare.tolerance import Availability, Tolerance
 from oneleader.sizing.compare.trials import Elections, IdleStatistics, Plan
@@ -68,6 +70,7 @@ def of_size(protocol: Protocol, nodes: int, survived: Tolerance, **scale: float)
     slow, late, many = (scale.get(name, 1.0) for name in ("writes", "elections", "messages"))
     return SizeResult(
         nodes,
+        protocol,
         build_model(protocol, row, sizes_of(protocol, nodes), Options()),
         Quorum(protocol.kinds[0].name, nodes // 2 + 1, nodes // 2),
         survived,
@@ -77,7 +80,6 @@ def of_size(protocol: Protocol, nodes: int, survived: Tolerance, **scale: float)
         IdleStatistics(200.0, about(40 * many), 0),
         "",
         CheckSummary(1234, True, "over node", "native", Verdict.HOLDS, "every reachable state", 0.5),
-        ProofStatus(),
     )
 
 
@@ -86,10 +88,14 @@ def comparison(*sizes: SizeResult, protocol: Protocol = RAFT) -> Comparison:
     return Comparison(protocol, given, sizes, 12.3)
 
 
-def prove_sizes(protocol: Protocol, nodes: tuple[int, ...], run: RunContext, *, is_required: bool) -> Proofs:
+def prove_sizes(protocol: Protocol, nodes: tuple[int, ...], run: RunContext, *, is_required: bool) -> tuple[Fact, ...]:
     """Return the proofs of a comparison whose checks find no violation."""
-    prover = Prover(protocol, nodes, is_required=is_required)
+    prover = Prover(protocol, nodes, run, is_required=is_required)
     prover.try_stored(run)
     if not prover.is_finished:
         prover.search(run, may_infer=is_required or is_election_promising(protocol, run.jobs))
-    return prover.proofs
+    return prover.facts
+
+
+def is_proved(protocol: Protocol, facts: tuple[Fact, ...], nodes: int) -> bool:
+    return proves_size(protocol, [fact for fact in facts if isinstance(fact, Proved)], (nodes,))

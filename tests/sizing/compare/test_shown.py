@@ -16,8 +16,10 @@ from jsonschema import Draft202012Validator
 from rich.console import Console
 
 from oneleader.api.comparing import CompareResult
+from oneleader.modelcheck.evidence.facts import Method, Open, Scope
 from oneleader.modelcheck.evidence.table import Answer as Verdict
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, iter_crash_scenarios
+from oneleader.modelcheck.proof.explain.facts import Induction
 from oneleader.sizing.compare.advice import recommend
 from oneleader.sizing.compare.as_csv import comparison_to_csv
 from oneleader.sizing.compare.as_json import comparison_to_json
@@ -30,7 +32,7 @@ from oneleader.sizing.compare.number_format import (
     format_time,
     partition,
 )
-from oneleader.sizing.compare.result import NOT_PROVED, Comparison, ProofStatus
+from oneleader.sizing.compare.result import Comparison
 from oneleader.sizing.compare.sizes import sizes_of
 from oneleader.sizing.compare.summary import format_conclusion
 from oneleader.sizing.compare.tolerance import Tolerance
@@ -189,10 +191,12 @@ def test_summary_explains_a_missing_quorum() -> None:
     assert "`quorum(...)`" not in " ".join(format_conclusion(usual(), 100))
 
 
-@pytest.mark.parametrize(("proof", "is_suggested"), [(ProofStatus(), True), (ProofStatus(NOT_PROVED, "why"), False)])
-def test_unknown_safety_suggests_a_proof_unless_one_has_failed(proof: ProofStatus, is_suggested: bool) -> None:
+@pytest.mark.parametrize("is_suggested", [True, False])
+def test_unknown_safety_suggests_a_proof_unless_one_has_failed(is_suggested: bool) -> None:
     size = usual().of_sizes[0]
-    unknown = replace(size, explored=replace(size.explored, answer=Verdict.UNKNOWN), proof=proof)
+    failure = Open("", Scope.of_model(size.model), Method.INDUCTION, "why", detail=Induction("z3", obstacle="why"))
+    facts = () if is_suggested else (failure,)
+    unknown = replace(size, explored=replace(size.explored, answer=Verdict.UNKNOWN), facts=facts)
     assert ("--prove" in " ".join(format_conclusion(comparison(unknown), 100))) == is_suggested
 
 

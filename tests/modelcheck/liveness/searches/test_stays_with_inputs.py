@@ -6,6 +6,9 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.decide.inquiry import Inquiry
+from oneleader.modelcheck.decide.request import Request
+from oneleader.modelcheck.evidence.ledger import Ledger
 from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
@@ -63,4 +66,5 @@ def test_verdict_names_assumption_beyond_budget(monkeypatch):
     protocol = api.parse(SPEC.format(0))
     verdict = run_check(protocol, protocol.checks[0], Options())
     assert describe_conditions(verdict.explorations) == f"keeps: {NO_EARLIER_INPUT}"
-    assert api.CheckResult([verdict], 1).conditions == {"keeps": NO_EARLIER_INPUT}
+    inquiry = Inquiry(Request(verdict.protocol), Ledger(verdict.protocol), [verdict])
+    assert api.CheckResult(inquiry).conditions == {"keeps": NO_EARLIER_INPUT}

@@ -1,8 +1,8 @@
 """The limit on decoded message arguments does not apply to the positions of messages in a queue."""
 
 from oneleader import api
+from oneleader.modelcheck.decide import explanations
 from oneleader.modelcheck.proof.bmc import counterexample
-from oneleader.modelcheck.proof.explain import explanations
 
 SPEC = """protocol queue
 process node:

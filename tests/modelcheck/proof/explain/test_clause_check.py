@@ -7,9 +7,10 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.decide import refutation
 from oneleader.modelcheck.proof import prove
 from oneleader.modelcheck.proof.diagnosis import check_own_clauses
-from oneleader.modelcheck.proof.explain import clause_check, refutation
+from oneleader.modelcheck.proof.explain import clause_check
 from oneleader.modelcheck.proof.explain.clause_check import ClauseStatus
 from oneleader.modelcheck.proof.search.attempts import ProofOptions
 from oneleader.modelcheck.proof.trusted.solving import solver_queue

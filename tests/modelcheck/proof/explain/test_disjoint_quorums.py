@@ -4,7 +4,7 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.proof.explain import counterexamples, refutation
+from oneleader.modelcheck.decide import refutation
 
 pytestmark = pytest.mark.slow
 
@@ -27,7 +27,7 @@ OTHER_ZONES = "exists a, b in s: a.zone != zone and b.zone != zone and a.zone !=
 @pytest.fixture(autouse=True)
 def _skip_model_checking(monkeypatch):
     monkeypatch.setattr(refutation, "seek_violation", lambda *_: None)
-    monkeypatch.setattr(counterexamples, "explore_checks", lambda *_, **__: None)
+    monkeypatch.setattr(refutation, "explore_requested_sizes", lambda *_, **__: None)
     monkeypatch.setattr(budgets, "BRIEF_SEARCH_SECONDS", 3600.0)
 
 

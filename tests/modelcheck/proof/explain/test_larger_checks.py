@@ -4,8 +4,8 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.decide.derived_checks import list_larger_checks, list_shallow_checks
 from oneleader.modelcheck.proof import prove
-from oneleader.modelcheck.proof.explain.counterexamples import list_larger_checks, list_shallow_checks
 from oneleader.spec.protocol import Bound
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check

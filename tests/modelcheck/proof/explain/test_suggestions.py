@@ -7,8 +7,8 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.decide.explanations import EXPLANATIONS
 from oneleader.modelcheck.proof.explain import counterexamples, suggestions
-from oneleader.modelcheck.proof.explain.explanations import EXPLANATIONS
 from oneleader.modelcheck.proof.invariants.relational import frame_clauses
 from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.search.attempts import make_unattempted_proof
@@ -37,7 +37,7 @@ check small: 2 nodes
 def without_time_limits(monkeypatch):
     monkeypatch.setattr(suggestions, "SUGGESTION_CHECK_SECONDS", 600.0)
     monkeypatch.setattr("oneleader.modelcheck.base.budgets.EXPLANATION_SECONDS", 600.0)
-    monkeypatch.setattr("oneleader.modelcheck.proof.explain.explanations.EXPLANATIONS", EXPLANATIONS[-1:])
+    monkeypatch.setattr("oneleader.modelcheck.decide.explanations.EXPLANATIONS", EXPLANATIONS[-1:])
 
 
 def prove(text, size=3):

@@ -9,18 +9,17 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.base.store import earlier_runs
+from oneleader.modelcheck.decide import refutation
 from oneleader.modelcheck.proof import induction
-from oneleader.modelcheck.proof.explain import refutation
 from oneleader.modelcheck.proof.search import own_clauses
 from oneleader.modelcheck.proof.search.attempts import ProofOptions
 from oneleader.modelcheck.proof.search.stored_invariants import load_previous_invariant, save_invariant
 from oneleader.modelcheck.proof.trusted.solving import size_solver
 from oneleader.report import certificates
-from oneleader.sizing.compare.result import PROVED
 from tests.modelcheck.proof.controls_support import assert_refuted
 from tests.modelcheck.proof.invariants.counters.specs import MINIMAL, ONE_REQUEST
 from tests.paths import ROOT
-from tests.sizing.compare.made import prove_sizes
+from tests.sizing.compare.made import is_proved, prove_sizes
 
 pytestmark = pytest.mark.slow
 
@@ -130,11 +129,11 @@ def test_proof_on_another_core_has_the_same_result_and_progress():
 
 def test_comparison_uses_the_previous_invariant():
     def compare():
-        return prove_sizes(api.parse(SPEC), (2,), DEFAULT_RUN, is_required=False).safety
+        return prove_sizes(api.parse(SPEC), (2,), DEFAULT_RUN, is_required=False)
 
-    assert compare() == {}
+    assert compare() == ()
     prove(SPEC)
-    assert compare()[2].status == PROVED
+    assert is_proved(api.parse(SPEC), compare(), 2)
 
 
 def test_report_uses_the_previous_invariant(monkeypatch):
@@ -176,7 +175,7 @@ def test_previous_invariant_of_a_counter_or_a_lease_replaces_the_search(text, mo
         results.append((result.answer, any("searching for an inductive" in line for line in lines)))
     assert results == [("proved", True), ("proved", False)]
     compared = prove_sizes(api.parse(text), (3,), DEFAULT_RUN, is_required=False)
-    assert compared.safety[3].status == PROVED
+    assert is_proved(api.parse(text), compared, 3)
 
 
 def test_previous_invariant_does_not_prove_a_counter_on_a_network_that_duplicates(monkeypatch):

@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.decide.explanations import explain_failed_proof
 from oneleader.modelcheck.proof.explain import counterexamples
-from oneleader.modelcheck.proof.explain.explanations import explain_failed_proof
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.search import searches
 from oneleader.modelcheck.proof.search.attempts import make_unattempted_proof

@@ -13,6 +13,7 @@ from oneleader.cli.checking import check as command
 from oneleader.modelcheck.analysis.flooding import can_flood
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.decide import search_plans
 from oneleader.modelcheck.evidence.outcome import Status
 from oneleader.modelcheck.native.partial_order import flooded
 from oneleader.modelcheck.render.verdict_schema import VerdictFile
@@ -58,7 +59,7 @@ def _flood_at_once(monkeypatch):
     monkeypatch.setattr(budgets, "STATES_BEFORE_FLOODING", 1)
     monkeypatch.setattr(budgets, "WALK_STEPS", 10_000)
     monkeypatch.setattr(budgets, "WITNESS_WALK_STEPS", 10_000)
-    monkeypatch.setattr(checking, "judge_coverage", lambda _spec, _check, verdict, _: verdict)
+    monkeypatch.setattr(search_plans, "judge_coverage", lambda _spec, _check, verdict, _: verdict)
     flooded_search._get_choice_cell.cache_clear()
 
 
@@ -219,7 +220,7 @@ def test_slow_check_says_what_is_decided(monkeypatch, default_walks):
     plan = checking.plan_checks(
         api.parse(GREETINGS.replace("3 nodes", "2 nodes") + "check more: 1, 3 nodes, round <= 2\n")
     )
-    checking.run_checks(plan, RunContext(jobs=1), on_size=record)
+    checking.run_checks(plan, RunContext(jobs=1), announce=record)
     assert_golden(ROOT / "tests/cli/golden/check_interim.txt", "\n".join((*lines, "")))
 
 

@@ -17,12 +17,12 @@ from oneleader.modelcheck.search.schedule.evidence import (
     FinishedSearch,
     LivenessCheck,
     PartialSearch,
-    SafetyProof,
     answers,
 )
 from oneleader.modelcheck.search.schedule.record import Record
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.spec.protocol import Fault, FaultKind
+from tests.modelcheck.search.schedule.proofs_support import make_safety_proof
 
 SPEC = """protocol dial
 process node:
@@ -50,7 +50,8 @@ def edit_spec(field, old, new):
 
 MODEL = build()
 CLAIM = MODEL.protocol.properties[1]
-PROOF = SafetyProof(api.parse(SPEC), (1,), frozenset({"failure", "is_low"}))
+CLAIMS = frozenset({"failure", "is_low"})
+PROOF = make_safety_proof(api.parse(SPEC), (1,), CLAIMS)
 RECOVERY = LivenessCheck(MODEL, RecoversResult(CLAIM, Reason.RECOVERABLE))
 DEAD_END = LivenessCheck(MODEL, RecoversResult(CLAIM, Reason.DEAD_END))
 OTHER_MODELS = {
@@ -96,10 +97,10 @@ def test_evidence_about_another_model_is_refused(search, difference):
     assert answers(PROOF, Question(other)) == (difference in ("bounds", "channel", "constants"))
 
 
-@pytest.mark.parametrize("name", sorted(PROOF.claims))
+@pytest.mark.parametrize("name", sorted(CLAIMS))
 def test_evidence_must_have_every_safety_property(name):
-    assert not answers(replace(PROOF, claims=PROOF.claims - {name}), Question(MODEL))
-    assert not answers(FinishedSearch(explore(replace(MODEL, only=PROOF.claims - {name}), PYTHON)), Question(MODEL))
+    assert not answers(make_safety_proof(PROOF.protocol, (1,), CLAIMS - {name}), Question(MODEL))
+    assert not answers(FinishedSearch(explore(replace(MODEL, only=CLAIMS - {name}), PYTHON)), Question(MODEL))
 
 
 def test_recovery_does_not_count_until_safety_holds(record):

@@ -106,7 +106,7 @@ def test_report_does_not_claim_a_tested_property() -> None:
 def test_sizes_are_announced_from_the_smallest_with_safety_first(constant: str) -> None:
     lines: list[str] = []
     text = DIALS.replace("network:", f"{constant}network:")
-    checking.run_checks(checking.plan_checks(api.parse(text)), RunContext(jobs=1), on_size=lines.append)
+    checking.run_checks(checking.plan_checks(api.parse(text)), RunContext(jobs=1), announce=lines.append)
     assert [line[0] for line in lines] == list("24545")
 
 

@@ -8,16 +8,18 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError
-from oneleader.modelcheck.proof import checked_models
-from oneleader.modelcheck.proof.checked_models import prove_models
+from oneleader.modelcheck.decide import checked_models
+from oneleader.modelcheck.decide.checked_models import prove_models
 from oneleader.modelcheck.search.options import CHECK_ENGINE
+from oneleader.modelcheck.search.questions import Question
 from oneleader.modelcheck.search.random_runs import witnesses
 from oneleader.modelcheck.search.safety import exploration
 from oneleader.modelcheck.search.schedule.checks import Options, plan_models
-from oneleader.modelcheck.search.schedule.evidence import SafetyProof
+from oneleader.modelcheck.search.schedule.evidence import answers
 from oneleader.modelcheck.search.schedule.stages import proofs, safety
 from oneleader.spec.protocol import Fault, FaultKind
 from tests.compiler import needs_compiler
+from tests.modelcheck.search.schedule.proofs_support import make_safety_proof
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
@@ -50,7 +52,7 @@ def stored_proof(monkeypatch):
         return finish(*arguments)
 
     def prove(protocol, models, *_):
-        proved.extend(SafetyProof(protocol, model.sizes, frozenset({"failure", "behind"})) for model in models)
+        proved.extend(make_safety_proof(protocol, model.sizes, ("failure", "behind")) for model in models)
         return proved
 
     for module in ("api.checking", "modelcheck.search.options"):
@@ -78,7 +80,9 @@ def test_proof_ends_a_search_that_would_take_hours():
     ids=["early witness", "late witness", "dead code", "dead end"],
 )
 def test_proved_models_still_need_witnesses_and_liveness(addition, status, methods, monkeypatch, stored_proof):
-    monkeypatch.setattr("oneleader.api.checking.judge_coverage", lambda _spec, _check, verdict, _: verdict)
+    monkeypatch.setattr(
+        "oneleader.modelcheck.decide.search_plans.judge_coverage", lambda _spec, _check, verdict, _: verdict
+    )
     text = f"{COUNTERS}{addition}\ncheck large: 4, 5 nodes, count <= 2, copy <= 2\n"
     result = api.check(api.parse(text.replace("add:", "add if count < 2:")), jobs=1)
     assert (result.exit_status, [search.is_proved for search in result.verdicts[0].explorations]) == (status, methods)
@@ -99,6 +103,6 @@ def test_proof_covers_neither_a_violated_size_nor_other_faults(monkeypatch):
     monkeypatch.setattr("oneleader.modelcheck.proof.induction.plan_searches", lambda *_: [])  # They fail slowly.
     protocol = api.parse(COUNTERS + "safety few: size(node) < 5\ncheck large: 4, 5 nodes, count <= 1, copy <= 1\n")
     four, five = plan_models(protocol, protocol.checks[0], Options())
-    assert [proof.sizes for proof in prove_models(protocol, [four], DEFAULT_RUN, True)] == [(4,)]
+    assert [answers(proof, Question(four)) for proof in prove_models(protocol, [four], DEFAULT_RUN, True)] == [True]
     assert prove_models(protocol, [replace(four, faults=(Fault(FaultKind.RESTART),))], DEFAULT_RUN, True) == []
     assert prove_models(protocol, [five], DEFAULT_RUN, True) == []

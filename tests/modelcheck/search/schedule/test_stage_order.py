@@ -14,8 +14,8 @@ from oneleader.api import checking
 from oneleader.cli.output.stages import format_stages
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.decide.checked_models import prove_models
 from oneleader.modelcheck.evidence.table import Answer
-from oneleader.modelcheck.proof.checked_models import prove_models
 from oneleader.modelcheck.search.options import CHECK_ENGINE
 from oneleader.modelcheck.search.schedule import runner
 from oneleader.modelcheck.search.schedule.attempts import try_stages

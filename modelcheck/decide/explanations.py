@@ -10,26 +10,46 @@ from dataclasses import replace
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
+from oneleader.modelcheck.decide import refutation
+from oneleader.modelcheck.decide.derived_checks import list_larger_checks, raise_every_bound
 from oneleader.modelcheck.proof.explain import counterexamples
 from oneleader.modelcheck.proof.explain.counterexamples import FailedProof, ProofFailure
 from oneleader.modelcheck.proof.explain.disjoint_quorums import find_disjoint_size
 from oneleader.modelcheck.proof.explain.lease_advice import is_unproved_lease
-from oneleader.modelcheck.proof.explain.saved_violations import drop_liveness
 from oneleader.modelcheck.proof.invariants.counters.obstacles import find_obstacle
 from oneleader.modelcheck.proof.search.attempts import OVERTIME_SHARE, ProofOptions
 from oneleader.modelcheck.proof.trusted.result import Proof
+from oneleader.modelcheck.semantics.properties import drop_liveness
 from oneleader.spec.protocol import PropertyKind
+
+
+def _run_checks(failed: FailedProof, run: RunContext) -> ProofFailure | Reason:
+    violation = refutation.explore_requested_sizes(failed.requested, failed.options.sizes, failed.check_seconds, run)
+    return violation or Reason.INCONCLUSIVE
+
+
+def _run_larger_checks(failed: FailedProof, run: RunContext) -> ProofFailure | Reason:
+    """Run the first check with each bound raised by one, and then all checks with one more process.
+
+    A stale reply, for example, needs a second round.
+    """
+    spec, sizes = failed.proof.original, failed.options.sizes
+    checks = [*map(raise_every_bound, spec.checks[:1]), *list_larger_checks(spec, sizes)]
+    checks = [check for check in checks if check not in spec.checks]
+    seconds = failed.check_seconds / max(len(checks), 1)  # Together they take no longer than one original check.
+    return refutation.explore_requested_sizes(failed.requested, sizes, seconds, run, checks) or Reason.INCONCLUSIVE
+
 
 EXPLANATIONS: tuple[Strategy[FailedProof, ProofFailure], ...] = (
     Strategy(
         "the proof is incomplete; running the spec's checks to look for a violation",
-        FailedProof.run_checks,
+        _run_checks,
         deadline=lambda failed: failed.deadline + failed.overtime_seconds,
         budget=lambda failed: failed.budget.seconds_left,
     ),
     Strategy(
         "running the spec's checks with larger bounds and one more process",
-        FailedProof.run_larger_checks,
+        _run_larger_checks,
         deadline=lambda failed: failed.deadline + failed.overtime_seconds,
         budget=lambda failed: failed.search_cpu_seconds,
     ),

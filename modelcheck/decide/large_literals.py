@@ -13,7 +13,8 @@ from itertools import islice, product
 
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.explain.counterexamples import ProofFailure, describe_violation, explore_requested_sizes
+from oneleader.modelcheck.decide.refutation import explore_requested_sizes
+from oneleader.modelcheck.proof.explain.counterexamples import ProofFailure, describe_violation
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.semantics.likely_arguments import combine_arguments, iter_numbers
 from oneleader.modelcheck.semantics.model import Model, State, Successor

@@ -1,0 +1,62 @@
+"""Prove only the safety properties, as an alternative to searching some sizes."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from contextlib import suppress
+from dataclasses import replace
+
+from oneleader.modelcheck.base.budgets import PROOF_BESIDE_SEARCH_SECONDS
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.decide.inquiry import Inquiry
+from oneleader.modelcheck.decide.known_proofs import recall_proofs
+from oneleader.modelcheck.decide.proof_plan import enter_proof, open_proof, prove_or_refute
+from oneleader.modelcheck.evidence.facts import Method, Proved
+from oneleader.modelcheck.evidence.scopes import list_safety_questions, proves_model
+from oneleader.modelcheck.proof.invariants.common.clause_source import FIRST_SIZE
+from oneleader.modelcheck.proof.purpose import ONLY_SAFETY
+from oneleader.modelcheck.proof.search.attempts import ProofOptions, count_proved_sizes
+from oneleader.modelcheck.proof.task import ProofTask
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.scope import MAX_SIZE, expand_size
+from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
+from oneleader.modelcheck.search.schedule.evidence import SafetyProof
+from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.source_check.result import SourceMismatchError
+from oneleader.spec.protocol import Protocol
+
+
+def prove_models(protocol: Protocol, models: Sequence[Model], run: RunContext, may_search: bool) -> list[SafetyProof]:
+    """Return what is proved now or was proved before, as a `SafetyProver`. Raises like `run.check`.
+
+    A violation may be beyond the bounds, so it only leaves the models to their searches. The next `prove` shows it.
+    """
+    provable = [model for model in models if max(model.sizes) <= MAX_SIZE and _could_be_proved(protocol, model)]
+    if not provable:
+        return []
+    proofs = recall_proofs(protocol, run)
+    if not all(proves_model(protocol, proofs, model) for model in provable):
+        # A small size tells the solver which hypotheses the large ones need.
+        sizes = sorted({FIRST_SIZE, *(max(model.sizes) for model in provable)})
+        with suppress(UnprovableError, MissingSolverError, SourceMismatchError):  # A search needs nothing of them.
+            proofs += prove_safety(protocol, sizes, PROOF_BESIDE_SEARCH_SECONDS, run, may_search).ledger.proofs
+    is_useful = any(proves_model(protocol, proofs, model) for model in provable)
+    return [SafetyProof(protocol, tuple(proofs))] if is_useful else []
+
+
+def _could_be_proved(protocol: Protocol, model: Model) -> bool:
+    questions = list_safety_questions(protocol, expand_size(protocol, max(model.sizes)))
+    return proves_model(protocol, [Proved(name, scope, Method.INDUCTION) for name, scope in questions], model)
+
+
+def prove_safety(
+    protocol: Protocol, sizes: Collection[int | None], cpu_seconds: float, run: RunContext, may_search: bool
+) -> Inquiry:
+    """Try the known invariants, and search for another one if that is allowed. Raises like `prove_or_refute`."""
+    options = ProofOptions.within_cpu(cpu_seconds, tuple(sizes))
+    purpose = replace(ONLY_SAFETY, may_search=may_search)
+    inquiry = open_proof(ProofTask(protocol, protocol, options, use_stored=True, purpose=purpose), run)
+    proof, violation = prove_or_refute(inquiry, run)
+    if violation is None and any(map(count_proved_sizes, proof.parts)):
+        enter_proof(inquiry, proof, is_finished=False)
+    return inquiry
