@@ -63,6 +63,8 @@ class Read:
     variable: str
     type: Type
     span: Span = _span_field()
+    arms: str | None = field(default=None, compare=False, repr=False)
+    """If the spec has written this as `armed(T[p])`, the timer `T`. It is needed only to display the read."""
 
 
 @immutable
@@ -288,12 +290,16 @@ class Apply:
 
 @immutable
 class IsArmed:
-    """A test of whether a process's timer is armed. It is allowed only in properties."""
+    """A test of whether a process's timer is armed. It is allowed only in properties.
+
+    `key` selects an element of an indexed timer. Engines see none, because `spec.lowering.indexed_timers` removes it.
+    """
 
     process: Expression
     timer: str
     span: Span = _span_field()
     type: Type = BOOL
+    key: Expression | None = field(default=None, repr=False)
 
 
 @immutable
@@ -310,13 +316,14 @@ class ElapsedTicks:
     """The number of ticks for which a process's timer has been armed, or -1 if it is not armed.
 
     It is allowed only in the properties of a `timed` spec. `spec.lowering.clocks` replaces it when it turns clocks into
-    variables.
+    variables. `key` selects an element of an indexed timer.
     """
 
     process: Expression
     timer: str
     type: Type
     span: Span = _span_field()
+    key: Expression | None = field(default=None, repr=False)
 
 
 @immutable
@@ -595,6 +602,8 @@ class Variable:
     """The declared variable that this is a part of. Unlike `part`, it is also set for a map of records or lists."""
     output: bool = field(default=False, repr=False)
     """Whether the application reads the variable. This has no effect on the protocol's behaviour."""
+    arms: str | None = field(default=None, repr=False)
+    """The indexed timer whose armed elements this map records. See `spec.lowering.indexed_timers`."""
 
     def survives(self, disk_loss: bool) -> bool:
         """Return whether the variable retains its value across a restart."""
@@ -609,6 +618,8 @@ class Timer:
     low: int
     high: int
     span: Span = _span_field()
+    index: str | None = field(default=None, repr=False)
+    """The process type for which an indexed timer has one element per process. See `spec.lowering.indexed_timers`."""
 
 
 @immutable
@@ -621,6 +632,9 @@ class ProcessKind:
 
     def variable(self, name: str) -> Variable:
         return next(v for v in self.variables if v.name == name)
+
+    def timer(self, name: str) -> Timer:
+        return next(t for t in self.timers if t.name == name)
 
 
 @immutable
@@ -642,6 +656,8 @@ class OnStart:
 @immutable
 class OnTimeout:
     timer: str
+    index: Local | None = field(default=None, compare=False, repr=False)
+    """The local for the index of an indexed timer, until `spec.lowering.indexed_timers` turns it into a choice."""
 
 
 @immutable
@@ -949,6 +965,8 @@ class TimerClock:
     `variable` counts the ticks of real time since the last reset and is -1 while the timer is not armed. The timer
     cannot fire before `shortest`. Time cannot advance past `longest` while the process is able to fire it. The count
     saturates at `top`, because nothing distinguishes larger values.
+
+    If `index` is set, the variable is a map from that process type, with such a count for each element of the timer.
     """
 
     kind: str
@@ -957,6 +975,7 @@ class TimerClock:
     shortest: int
     longest: int
     top: int
+    index: str | None = field(default=None, repr=False)
 
 
 @immutable

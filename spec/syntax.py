@@ -5,6 +5,8 @@ Every node records its source span. An "item" is a top-level declaration.
 
 from __future__ import annotations
 
+from dataclasses import field
+
 from oneleader.spec.immutable import immutable
 from oneleader.spec.source import Source, Span
 
@@ -294,12 +296,13 @@ class BroadcastStatement:
 
 @immutable
 class TimerStatement:
-    """`reset timer`, `reset timer since other` or `stop timer`."""
+    """`reset timer`, `reset timer since other` or `stop timer`. `key` is the `k` in `reset timer[k]`."""
 
     verb: str
     timer: Word
     span: Span
     since: Word | None = None
+    key: Expression | None = field(default=None, repr=False)
 
 
 @immutable
@@ -444,6 +447,8 @@ class TimerMember:
     low: Duration
     high: Duration | None
     span: Span
+    index: Word | None = field(default=None, repr=False)
+    """The process type in `timer NAME: map from TYPE to DURATION`."""
 
 
 Member = VariableMember | GivenMember | TimerMember
@@ -481,6 +486,7 @@ class HandlerItem:
         event: One of "start", "timeout", "message", "action" and "input".
         name: The name of the timer, message, action or input.
         parameters: Typed parameters for an input, or plain names for a message.
+        sender: The name for the sender of a message, or for the index of an indexed timer.
         head: The span of the handler's header.
     """
 

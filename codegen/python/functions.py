@@ -13,6 +13,7 @@ from oneleader.codegen.python.values import format_annotation
 from oneleader.spec import protocol as ir
 from oneleader.spec.analysis.events import EventKey, group_handlers
 from oneleader.spec.immutable import immutable
+from oneleader.spec.lowering.indexed_timers import get_index
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import EnumType
 
@@ -117,13 +118,15 @@ class Writer:
 
     def translate_handler(self, name: str, handler: ir.Handler) -> Function:
         """Translate a handler to a function that returns whether it accepted the event."""
-        parameters, inner = self.bind_parameters(event_parameters(handler.event))
+        index = get_index(self.protocol, handler)
+        parameters, inner = self.bind_parameters(event_parameters(handler.event) if index is None else (index,))
+        body = handler.body if index is None else handler.body[1:]  # The runtime makes the choice.
         guard = (
             ()
             if handler.guard is None
             else (f"{INDENT}if {translate_negation(handler.guard, inner)}:", f"{INDENT * 2}return False")
         )
-        lines = (*guard, *translate_block(handler.body, self.emission, inner), f"{INDENT}return True")
+        lines = (*guard, *translate_block(body, self.emission, inner), f"{INDENT}return True")
         return Function(name, parameters, "bool", format_docstring(self.protocol, handler, handler.span, ""), lines)
 
     def bind_parameters(self, parameters: tuple[ir.Local, ...]) -> tuple[tuple[str, ...], Names]:

@@ -49,6 +49,7 @@ from oneleader.spec.analysis.renewal import find_other_timers
 from oneleader.spec.environment import StateLoss, find_state_losses
 from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
+from oneleader.spec.lowering.indexed_timers import get_index
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.protocol import Variable as DeclaredVariable
 from oneleader.spec.traversal import find_nodes, inline_definitions, list_bodies, transform_tree, walk_with_callees
@@ -101,7 +102,7 @@ def generate_modules(
             raise UnsupportedConstructError(
                 f"messages that wait to be handled (line {handler.span.line}); a node handles each message on arrival"
             )
-        for choice in handler.choices:
+        for choice in handler.choices if get_index(protocol, handler) is None else ():
             raise UnsupportedConstructError(f"nondeterministic choices (line {choice.span.line})")
     if protocol.leader is not None and protocol.leader.confirmed_by is not None and quorum_names_self(protocol):
         # The runtime evaluates a quorum on a node's state, without saying whose it is.
@@ -260,7 +261,10 @@ def build_process_module(
             )
             for message in received
         },
-        timeouts={timer.name: functions.emit_dispatch((ir.OnTimeout, timer.name)) for timer in kind.timers},
+        timeouts={
+            timer.name: functions.emit_dispatch((ir.OnTimeout, timer.name), *(["int(index)"] if timer.index else []))
+            for timer in kind.timers
+        },
         asked=tuple(_build_entry_points(kind, functions, writer)),
         leading=_build_leadership(protocol, kind, names),
         assumptions=tuple(
@@ -365,6 +369,7 @@ def _build_tables(
         timers={
             timer.name: f'Timer("{timer.name}", {timer.low / 1000!r}, {timer.high / 1000!r})' for timer in kind.timers
         },
+        indexed_timers={timer.name: f'"{timer.index}"' for timer in kind.timers if timer.index is not None},
         given={attribute_name(variable.name): _format_given(variable) for variable in kind.variables if variable.given},
         assumptions={
             item.name: json.dumps(item.description or show(item.expression), ensure_ascii=False)

@@ -51,10 +51,14 @@ def _translate_statement(statement: ir.Statement, emission: Emission, names: Nam
         return translate_expression(expression, names)
 
     match statement:
-        case ir.Assign():
-            return names, [_translate_assignment(statement, emission, names)]
+        case ir.Assign(variable, key, value):
+            lines = [_translate_assignment(statement, emission, names)]
+            if (timer := emission.kind.variable(variable).arms) is not None:
+                assert key is not None and isinstance(value, ir.Constant)
+                lines.append(f'now.{"reset" if value.value else "stop"}(f"{timer}[{{{text(key)}}}]")')
+            return names, lines
         case ir.If(arms):
-            lines: list[str] = []
+            lines = []
             for index, arm in enumerate(arms):
                 if arm.condition is None:
                     lines.append("else:")
@@ -78,6 +82,8 @@ def _translate_statement(statement: ir.Statement, emission: Emission, names: Nam
             if is_own and _may_fail(declared, arguments, names):
                 return names, [f"if len({everyone}) > 1:", INDENT + line]
             return names, [line]
+        case ir.Reset(timer) if emission.kind.timer(timer).index is not None:
+            return names, []  # A node runs only the elements of an indexed timer.
         case ir.Reset(timer, _, since):
             since_argument = f', "{since}"' if since is not None else ""
             return names, [f'now.reset("{timer}"{since_argument})']

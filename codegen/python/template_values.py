@@ -131,6 +131,7 @@ class Tables:
     receives: Mapping[str, str]
     names: Mapping[str, str]
     timers: Mapping[str, str]
+    indexed_timers: Mapping[str, str]
     given: Mapping[str, str]
     assumptions: Mapping[str, str]
     arguments: Mapping[str, str]

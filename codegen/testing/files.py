@@ -168,7 +168,7 @@ def _build_value_strategies(protocol: Protocol) -> Strategies:
 
 def _fields(kind: ProcessKind) -> dict[str, str]:
     """Return the source of a Hypothesis strategy for each field of a process's state."""
-    timers = ", ".join(f'"{timer.name}"' for timer in kind.timers)
+    timers = ", ".join(f'"{timer.name}"' for timer in kind.timers if timer.index is None)
     armed = f"st.frozensets(st.sampled_from([{timers}]))" if timers else "st.just(frozenset())"
     return {
         **{attribute_name(variable.name): format_strategy(variable.type) for variable in kind.variables},

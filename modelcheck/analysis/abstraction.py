@@ -23,6 +23,7 @@ from oneleader.modelcheck.semantics.properties import FAILURE, list_checked_prop
 from oneleader.spec import protocol as ir
 from oneleader.spec.analysis.own_quorum import find_local_quorum
 from oneleader.spec.immutable import immutable
+from oneleader.spec.lowering.clocks import freeze_clocks
 from oneleader.spec.traversal import find_nodes, find_reads, list_statements, transform_tree, walk_with_callees
 from oneleader.spec.types import MapType, Type, in_range
 
@@ -51,7 +52,7 @@ def find_abstraction(model: Model) -> Abstraction | None:
         protocol = replace(protocol, leader=None)
     names: tuple[str, ...] = ()
     if protocol.clocks is not None and not find_reads(protocol, claims) & clock_variables(protocol):
-        protocol, names = replace(protocol, clocks=None, timing=None, written=None), (UNTIMED,)
+        protocol, names = freeze_clocks(protocol), (UNTIMED,)
     quantifiers = [part for part in parts if isinstance(part, ir.MessageQuantification)]
     observed = {name for part in quantifiers for name in (part.message, *(part.later or ())[:1])}
     if omitted := _find_irrelevant_messages(protocol, observed):

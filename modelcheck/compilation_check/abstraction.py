@@ -16,7 +16,7 @@ from oneleader.modelcheck.compilation_check.comparison import (
     iter_targets,
 )
 from oneleader.modelcheck.semantics.model import Link, Model, Name, ProcessState, State, Successor, packet_order
-from oneleader.modelcheck.semantics.reference import process_at_first
+from oneleader.modelcheck.semantics.reference import add_ticks, process_at_first
 from oneleader.spec import protocol as ir
 from oneleader.spec.traversal import find_nodes, list_statements
 
@@ -88,7 +88,7 @@ class AbstractionComparison(Comparison):
                 if (name.kind, variable.name) in self._hidden:
                     values[index] = initial[index]
                 elif (name.kind, variable.name) in self._counters:
-                    values[index] = min(values[index], 0)
+                    values[index] = add_ticks(values[index], 0, 0)
             self._images[name, process] = process._replace(values=tuple(values))
         return self._images[name, process]
 

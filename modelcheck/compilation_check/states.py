@@ -13,6 +13,7 @@ from oneleader.modelcheck.semantics.random_runs import draw_value
 from oneleader.modelcheck.semantics.reference import crash_process, process_state
 from oneleader.spec import types
 from oneleader.spec.environment import may_be_down, may_be_split
+from oneleader.spec.lowering.indexed_timers import name_armed_variable
 from oneleader.spec.protocol import Constant
 from oneleader.spec.traversal import find_nodes
 
@@ -148,6 +149,10 @@ class StateMutator:
             armed[index] |= is_always_armed
             if clocks is not None and (clock := clocks.timer(kind.name, timer.name)) is not None:
                 position = model.variable_index[kind.name, clock.variable]
+                if timer.index is not None:
+                    flags = model.variable_index[kind.name, name_armed_variable(timer.name)]
+                    values[flags] = tuple(count >= 0 for count in values[position])
+                    continue
                 values[position] = max(values[position], 0 if is_always_armed else -1)
                 armed[index] = values[position] >= 0
         process = ProcessState(tuple(values), tuple(armed), process.up)

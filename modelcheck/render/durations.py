@@ -23,5 +23,5 @@ def warn_of_durations(trace: Trace | None) -> Iterator[str]:
 
 def _describe_timer(clock: Clock) -> str:
     name, timer = clock
-    durations = " to ".join(dict.fromkeys(map(show_duration, (timer.low, timer.high))))
-    return f"`{timer.name}` of {name} ({durations})"
+    durations = " to ".join(dict.fromkeys(map(show_duration, (timer.declared.low, timer.declared.high))))
+    return f"`{timer.label}` of {name} ({durations})"

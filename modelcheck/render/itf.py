@@ -14,6 +14,7 @@ import json
 from typing import Any, assert_never
 
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, State
+from oneleader.modelcheck.semantics.timers import list_timers
 from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec import types
@@ -83,7 +84,7 @@ def _encode_state(model: Model, state: State) -> dict[str, Any]:
     ]
     variables["up"] = _encode_map((str(name), process.up) for name, process, _ in everyone)
     variables["armed"] = _encode_map(
-        (str(name), _encode_set(t.name for t, armed in zip(kind.timers, process.armed, strict=True) if armed))
+        (str(name), _encode_set(t.label for t in list_timers(model, kind.name) if t.is_armed(process)))
         for name, process, kind in everyone
     )
     if model.network.is_growing_set:

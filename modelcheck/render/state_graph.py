@@ -18,10 +18,11 @@ from oneleader.modelcheck.semantics.reference import (
     process_state,
     take_initial_step,
 )
+from oneleader.modelcheck.semantics.timers import list_timers
 from oneleader.modelcheck.traces.describe import format_title
 from oneleader.modelcheck.traces.step_text import describe_packet, describe_step
 from oneleader.spec.formatting.show import show_duration, show_value
-from oneleader.spec.lowering.clocks import hidden_variables
+from oneleader.spec.lowering.clocks import list_unwritten_variables
 from oneleader.spec.protocol import Clocks
 
 type StateGraph = nx.DiGraph[int]
@@ -183,13 +184,13 @@ def _describe_process(model: Model, start: State, state: State, name: Name) -> I
     old, new = process_state(model, start, name), process_state(model, state, name)
     if not new.up:
         yield "down"
-    hidden = hidden_variables(kind) if model.protocol.clocks is not None else ()
+    hidden = list_unwritten_variables(model.protocol, kind)
     for variable, was, now in zip(kind.variables, old.values, new.values, strict=True):
         if was != now and variable.name not in hidden:
             yield f"{variable.name} {show_value(now, variable.type)}"
-    for timer, was_armed, is_armed in zip(kind.timers, old.armed, new.armed, strict=True):
-        if was_armed != is_armed:
-            yield f"{timer.name} {'armed' if is_armed else 'not armed'}"
+    for timer in list_timers(model, kind.name):
+        if timer.is_armed(old) != timer.is_armed(new):
+            yield f"{timer.label} {'armed' if timer.is_armed(new) else 'not armed'}"
     if model.protocol.clocks is not None:
         yield from _describe_clocks(model, model.protocol.clocks, state, name, old)
 
@@ -200,14 +201,14 @@ def _describe_clocks(
     """Describe how long a process's timers have been running and how long it has been paused."""
     tick = clocks.timing.tick
     pause = clocks.pause(name.kind)
-    values, initial_values = process_state(model, state, name).values, initial_process.values
-    for clock in (clock for clock in clocks.timers if clock.kind == name.kind):
-        index = model.variable_index[name.kind, clock.variable]
-        if values[index] >= 0 and values[index] != initial_values[index]:
-            is_saturated = values[index] == clock.top and (pause is not None or clock.longest > clock.top)
-            yield f"{clock.timer} for {show_duration(values[index] * tick)}{' or more' if is_saturated else ''}"
+    process = process_state(model, state, name)
+    for timer in list_timers(model, name.kind):
+        ticks, clock = timer.count_ticks(process), timer.clock
+        if clock is not None and ticks >= 0 and ticks != timer.count_ticks(initial_process):
+            is_saturated = ticks == clock.top and (pause is not None or clock.longest > clock.top)
+            yield f"{timer.label} for {show_duration(ticks * tick)}{' or more' if is_saturated else ''}"
     if pause is not None and is_paused(model, state, name):
-        lasted = 0 if pause.lasted is None else values[model.variable_index[name.kind, pause.lasted]]
+        lasted = 0 if pause.lasted is None else process.values[model.variable_index[name.kind, pause.lasted]]
         yield f"paused for {show_duration(lasted * tick)}" if lasted else "paused"
 
 

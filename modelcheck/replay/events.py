@@ -17,10 +17,12 @@ from oneleader.modelcheck.replay.trace_writer import TraceError, value_to_json
 from oneleader.modelcheck.semantics.evaluate import make_reader
 from oneleader.modelcheck.semantics.model import Model, Packet, State, Step, StepKind, Successor
 from oneleader.modelcheck.semantics.reference import (
+    find_oldest,
     iter_candidate_steps,
     list_argument_domains,
     process_state,
 )
+from oneleader.modelcheck.semantics.timers import list_timers
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import FaultKind, OnAction, OnInput
 from oneleader.spec.types import Value
@@ -105,6 +107,9 @@ def match_event(model: Model, state: State, event: Event) -> list[Successor]:
     same_choice = [
         offer for offer in offers if [*map(str, offer.step.chosen)] == event.saved.arguments[len(offer.step.given) :]
     ]
+    if (step := event.outline).kind is StepKind.TIMEOUT and step.process is not None:
+        # Another element of an indexed timer is another event, and not merely another choice.
+        offers = same_choice if model.kinds[step.process.kind].timer(step.name).index else offers
     successors = [offer.taken() for offer in same_choice or offers]
     needs_handler = event.outline.kind in (StepKind.ACTION, StepKind.INPUT)
     return [successor for successor in successors if successor.taken or successor.failure or not needs_handler]
@@ -125,7 +130,9 @@ def list_prerequisites(model: Model, state: State, event: Event) -> list[Success
     kind, process = event.outline.kind, event.outline.process
     needs_time = kind is StepKind.TICK
     if kind is StepKind.TIMEOUT and process is not None:
-        needs_time = process_state(model, state, process).armed[model.timer_index[process.kind, event.outline.name]]
+        named = (timer for timer in list_timers(model, process.kind) if timer.declared.name == event.outline.name)
+        meant = (timer for timer in named if timer.key is None or [str(timer.key)] == event.saved.arguments)
+        needs_time = any(timer.is_armed(process_state(model, state, process)) for timer in meant)
     links, timers = set(), set()
     if (packet := event.outline.packet) is not None and _list_similar(state, event):
         links.add((packet.sender, packet.receiver))
@@ -136,7 +143,7 @@ def list_prerequisites(model: Model, state: State, event: Event) -> list[Success
             (name, clock.timer)
             for clock in clocks.timers
             for name in model.names[model.kind_index[clock.kind]]
-            if make_reader(model, state)(name, clock.variable) >= clock.longest
+            if find_oldest(make_reader(model, state)(name, clock.variable)) >= clock.longest
         }
 
     def is_due(step: Step) -> bool:

@@ -19,6 +19,7 @@ from oneleader.modelcheck.semantics.reference import (
     iter_candidate_steps,
     iter_deliveries,
 )
+from oneleader.modelcheck.semantics.timers import list_timers
 from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.spec import types
 from oneleader.spec.environment import ProcessStep, find_step
@@ -124,7 +125,7 @@ def _list_examples(model: Model) -> Iterator[Step]:
     yield Step(StepKind.HEAL)
     for name in chain(*model.names):
         yield from (Step(kind, name) for kind in StepKind if isinstance(find_step(kind.value), ProcessStep))
-        yield from (Step(StepKind.TIMEOUT, name, timer.name) for timer in model.kinds[name.kind].timers)
+        yield from (timer.make_timeout(name) for timer in list_timers(model, name.kind))
         for event in model.spontaneous[name.kind]:
             if isinstance(event, OnAction):
                 yield Step(StepKind.ACTION, name, event.name)

@@ -161,6 +161,8 @@ def _assign(statement: ir.Assign, run: HandlerExecution) -> None:
         else:
             key = evaluate(statement.key, run.scope)
             entries = run.values[index]
+            if variable.arms is not None and value:
+                run.resets.add(f"{variable.arms}[{Name(variable.type.key.kind, key)}]")
             value = (*entries[:key], value, *entries[key + 1 :])
     run.values[index] = value
 
@@ -201,7 +203,7 @@ class EventEffect(NamedTuple):
     taken: frozenset[int]
     failure: Failure | None = None
     resets: frozenset[str] = frozenset()
-    """The timers that were reset, even if they were armed already or have been cancelled since."""
+    """The labels of the timers that were reset, even if they were armed already or have been cancelled since."""
 
 
 def run_handlers(
@@ -232,13 +234,22 @@ def on_packet(model: Model, process: ProcessState, packet: Packet) -> EventEffec
     return run_handlers(model, packet.receiver, process, match_receivers(model, packet))
 
 
-def on_timeout(model: Model, name: Name, process: ProcessState, timer: str) -> EventEffect | None:
-    """Disarm a timer and run its handler. Return None if the timer is not armed."""
+def on_timeout(
+    model: Model, name: Name, process: ProcessState, timer: str, index: tuple[Name, ...] = ()
+) -> EventEffect | None:
+    """Disarm a timer, or its element for `index`, and run its handler. Return None if that is not armed."""
     position = model.timer_index[name.kind, timer]
     if not process.armed[position]:
         return None
     disarmed = (*process.armed[:position], False, *process.armed[position + 1 :])
-    return run_handlers(model, name, process._replace(armed=disarmed), match_handlers(model, name, ir.OnTimeout(timer)))
+    candidates = match_handlers(model, name, ir.OnTimeout(timer))
+    if model.kinds[name.kind].timers[position].index is not None:
+        ((handler, _),), (key,) = candidates, index
+        (choice,) = handler.choices
+        if key.number not in evaluate(choice.domain, HandlerExecution(model, name, process).scope):
+            return None
+        candidates = [(handler, {choice.local.identity: key.number})]
+    return run_handlers(model, name, process._replace(armed=disarmed), candidates)
 
 
 def on_request(

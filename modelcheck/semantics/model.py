@@ -125,7 +125,8 @@ class Step(NamedTuple):
     Attributes:
         process: The acting process, or None for the environment.
         name: The name of the timer, action or input.
-        arguments: The arguments of an input, followed by the processes that the handler chose.
+        arguments: The arguments of an input, followed by the processes that the handler chose. For an indexed timer,
+            that is its index.
         packet: The packet that is delivered or lost.
         sides: The new partition, as in `State.sides`.
     """

@@ -30,6 +30,7 @@ from oneleader.modelcheck.semantics.reference import (
     process_state,
     take_initial_step,
 )
+from oneleader.modelcheck.semantics.timers import list_timers
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import OnAction, OnInput
 
@@ -184,7 +185,7 @@ def _to_event(model: Model, state: State, successor: Successor) -> Event | None:
 def _make_sample(model: Model, event: Event) -> Sample:
     name, before, step = event
     result = _handle(model, event, _state_before_handler(model, event))
-    timers = [timer.name for timer in model.kinds[name.kind].timers]
+    timers = [timer.node_name for timer in list_timers(model, name.kind)]
     reset = tuple(timer for timer, on in zip(timers, _compute_timer_flags(model, event, False), strict=True) if on)
     stopped = tuple(timer for timer, on in zip(timers, _compute_timer_flags(model, event, True), strict=True) if not on)
     tokens = (
@@ -201,15 +202,14 @@ def _compute_timer_flags(model: Model, event: Event, armed: bool) -> tuple[bool,
     Handlers cannot read these flags. So a timer that ends up armed when none was has been reset, and a timer that ends
     up disarmed when all were armed has been stopped.
     """
-    process = _state_before_handler(model, event)
-    fires = [
-        event.step.kind is StepKind.TIMEOUT and t.name == event.step.name for t in model.kinds[event.name.kind].timers
-    ]
-    result = _handle(model, event, process._replace(armed=tuple(armed or is_firing for is_firing in fires)))
-    if event.step.kind is StepKind.CRASH or result.process is None:
-        return (armed,) * len(fires)
+    process, timers = _state_before_handler(model, event), list_timers(model, event.name.kind)
+    for timer in timers:
+        process = timer.set_flag(process, is_armed=armed or timer.fires_in(event.step))
+    after = _handle(model, event, process).process
+    if event.step.kind is StepKind.CRASH or after is None:
+        return (armed,) * len(timers)
     # Firing already disarms a timer, so it does not matter whether the handler also stops it.
-    return tuple(on or (armed and is_firing) for on, is_firing in zip(result.process.armed, fires, strict=True))
+    return tuple(timer.is_armed(after) or (armed and timer.fires_in(event.step)) for timer in timers)
 
 
 def _state_before_handler(model: Model, event: Event) -> ProcessState:
@@ -227,7 +227,7 @@ def _handle(model: Model, event: Event, process: ProcessState) -> EventEffect:
             assert step.packet is not None
             return on_packet(model, process, step.packet)
         case StepKind.TIMEOUT:
-            fired = on_timeout(model, name, process, step.name)
+            fired = on_timeout(model, name, process, step.name, step.chosen)
             assert fired is not None, "only what is armed fires"
             return fired
         case StepKind.INPUT | StepKind.ACTION:

@@ -198,8 +198,12 @@ def _list_events(spec: Declarations, protocol: ir.Protocol) -> Iterator[Subject]
     events: dict[tuple[str, str, str], list[syntax.HandlerItem]] = {
         (kind, "timeout", name): [] for kind, timers in spec.timers.items() for name in timers
     }
+    indexed = [(kind, item) for kind, timers in spec.timers.items() for item in timers.values() if item.index]
     for item in spec.select(syntax.HandlerItem):
         events.setdefault((str(find_kind(item, spec, protocol)), item.event, str(item.name or "")), []).append(item)
+    for kind, timer in indexed:
+        events.setdefault((kind, "start", ""), [])
+        yield subjects.Expiry(kind, timer.name.text, timer.span.line)
     for (kind, sort, name), handlers in events.items():
         declared = spec.messages[name].parameters if sort == "message" else handlers[0].parameters if handlers else ()
         arguments: list[tuple[str, Type]] = [
@@ -207,7 +211,9 @@ def _list_events(spec: Declarations, protocol: ir.Protocol) -> Iterator[Subject]
         ]
         if sort == "message":
             arguments.append(("the sender", name_type(protocol.message(name).sender)))
-        line = (handlers[0] if handlers else spec.timers[kind][name]).span.line
+        elif sort == "timeout" and (index := spec.timers[kind][name].index) is not None:
+            arguments.append(("the index", name_type(index.text)))
+        line = (handlers[0] if handlers else spec.timers[kind].get(name) or spec.kinds[kind]).span.line
         yield subjects.Event(kind, sort, name, handlers, line, arguments)
 
 

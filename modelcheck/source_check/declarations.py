@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 from fractions import Fraction
+from itertools import chain
 from typing import assert_never
 
 from oneleader.modelcheck.source_check.forms import encode
@@ -18,6 +19,7 @@ from oneleader.modelcheck.source_check.text.values import World
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax, types
 from oneleader.spec.lowering.clock_limits import compute_clocks
+from oneleader.spec.traversal import find_nodes
 
 Fact = tuple[str, object]
 """A description of something that a spec declares, and its value."""
@@ -36,6 +38,10 @@ def compare_declarations(spec: Declarations, protocol: ir.Protocol) -> None:
             lines = (item.span.line for item in spec.items if isinstance(item, classes))
             line = next((line for line in lines if protocol.source.line(line).startswith(name.partition(" ")[0])), 1)
             raise report_mismatch(protocol.source, line, f"{name}: {value}", f"{name}: {other}")
+    for kind, timers in spec.timers.items():
+        for name in (name for name, timer in timers.items() if timer.index is not None):
+            for event in (f"timeout {name}", "start "):  # An indexed timer has these handlers even if none is written.
+                by_form.pop(f"{event} at {kind}", None)
     for name, other in by_form.items():
         raise report_mismatch(protocol.source, 1, f"{name}: nothing", f"{name}: {other}")
 
@@ -44,7 +50,12 @@ def find_kind(item: syntax.HandlerItem, spec: Declarations, protocol: ir.Protoco
     """Return the process type of a handler. If the text names none, `check_inferred_kinds` checks the choice."""
     if item.event == "message":
         return protocol.message(str(item.name)).receiver
-    inferred = next((handler.kind for handler in protocol.handlers if handler.span == item.head), None)
+    own = (handler.kind for handler in protocol.handlers if handler.span == item.head)
+    # The handlers of an indexed timer become the branches of one handler.
+    merged = (
+        handler.kind for handler in protocol.handlers for arm in find_nodes(handler, ir.Arm) if arm.span == item.head
+    )
+    inferred = next(chain(own, merged), None)
     return spec.resolve_kind(item.kind) or inferred
 
 
@@ -137,6 +148,10 @@ def _is_exclusion_required(item: syntax.LeaderItem, spec: Declarations, protocol
 def _list_member_facts(kind: str, member: syntax.Member, spec: Declarations) -> Iterator[Fact]:
     if isinstance(member, syntax.TimerMember):
         yield f"timer {kind}.{member.name}", settings.read_timer(member)
+        if member.index is not None:
+            yield f"index of {kind}.{member.name}", member.index.text
+            yield f"variable {kind}.armed_{member.name}", (f"map from {member.index} to bool", (False,), False, False)
+            yield f"elements in {kind}.armed_{member.name}", member.name.text
         return
     parts = spec.list_parts(member.type)
     starts: list[object]
@@ -220,6 +235,8 @@ def _list_typed_facts(protocol: ir.Protocol) -> Iterator[Fact]:
     for position, kind in enumerate(protocol.kinds):
         yield f"process {kind.name}", (position, kind.ordered)
         yield from ((f"timer {kind.name}.{timer.name}", (timer.low, timer.high)) for timer in kind.timers)
+        yield from ((f"index of {kind.name}.{timer.name}", timer.index) for timer in kind.timers if timer.index)
+        yield from ((f"elements in {kind.name}.{item.name}", item.arms) for item in kind.variables if item.arms)
         for variable in kind.variables:
             initial = (variable.initial,) if isinstance(variable.type, types.MapType) else variable.initial
             start = f"given {variable.given.value}" if variable.given else "founders" if variable.founders else initial

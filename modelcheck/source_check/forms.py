@@ -46,7 +46,14 @@ class Form:
             values = dict(zip(self._part_names[kind], self.encode_all([*state.variables.values()]), strict=True))
             values |= self._encode_clocks(kind, state)
             declared = self.model.kinds[kind]
-            armed = tuple([timer.name in state.timers for timer in declared.timers])
+            flags = {name: name in state.timers for name in self._spec.timers[kind]}
+            for name in (name for name, timer in self._spec.timers[kind].items() if timer.index is not None):
+                # The typed form has a map of the elements, and keeps the timer itself armed while the process runs.
+                values[f"armed_{name}"] = tuple(
+                    item in state.timers for item in self._cluster.list_elements(kind, name)
+                )
+                flags[name] = state.is_up
+            armed = tuple([flags[timer.name] for timer in declared.timers])
             ordered = tuple([values[variable.name] for variable in declared.variables])
             self._states[state] = typed.ProcessState(ordered, armed, state.is_up)
         return self._states[state]
@@ -56,8 +63,12 @@ class Form:
         clocks = self.protocol.clocks
         if clocks is None:
             return {}
-        own = (clock for clock in clocks.timers if clock.kind == kind)
-        values: dict[str, Value] = {clock.variable: min(state.timers.get(clock.timer, -1), clock.top) for clock in own}
+        values: dict[str, Value] = {}
+        for clock in (clock for clock in clocks.timers if clock.kind == kind):
+            ages = [
+                min(state.timers.get(item, -1), clock.top) for item in self._cluster.list_elements(kind, clock.timer)
+            ]
+            values[clock.variable] = ages[0] if clock.index is None else tuple(ages)
         if (pause := clocks.pause(kind)) is not None:
             values |= {pause.variable: state.is_paused, pause.lasted or "": 0}
         return values

@@ -16,7 +16,7 @@ from oneleader.spec.analysis.founders import assign_founders, expand_founder_cho
 from oneleader.spec.lowering.clock_limits import compute_clocks
 from oneleader.spec.lowering.pairs import expand_pair_quantifier
 from oneleader.spec.traversal import find_nodes
-from oneleader.spec.types import BOOL, IntType, kind_of
+from oneleader.spec.types import BOOL, IntType, MapType, ProcessType, kind_of
 
 REWRITTEN_FOR_CLOCKS = {
     ir.Protocol: (
@@ -50,6 +50,7 @@ def iter_clock_facts(
     clocks = compute_clocks(protocol, protocol.timing, faults)  # `declarations` compares its limits with the text.
     yield fact("the clocks", clocks, timed.clocks)
     for clock in clocks.timers:
+        yield fact(f"the index of `{clock.timer}`", protocol.kind(clock.kind).timer(clock.timer).index, clock.index)
         is_free = clock.timer in protocol.timing.free
         yield fact(f"`{clock.timer}` must expire", not is_free, clock.longest <= clock.top)
         if is_free:
@@ -82,7 +83,9 @@ def _iter_clock_variables(kind: ir.ProcessKind, clocks: ir.Clocks) -> Iterator[i
     """Yield the variables of a process that starts and restarts with no armed timer and no pause."""
     for clock in clocks.timers:
         if clock.kind == kind.name:
-            yield ir.Variable(clock.variable, IntType(-1, clock.top), initial=-1, durable=False)
+            count = IntType(-1, clock.top)
+            type_ = count if clock.index is None else MapType(ProcessType(clock.index), count)
+            yield ir.Variable(clock.variable, type_, initial=-1, durable=False)
     if (pause := clocks.pause(kind.name)) is not None:
         yield ir.Variable(pause.variable, BOOL, initial=False, durable=False)
         if pause.lasted is not None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from dataclasses import replace
-from itertools import chain
+from itertools import chain, cycle
 from random import Random
 from typing import NamedTuple, assert_never
 
@@ -87,7 +87,9 @@ class Sampler:
         self._timing = settings.read_timing(spec)
         self._can_pause = {kind for kind in spec.kinds if self._timing and settings.can_happen("pause", kind, faults)}
         self._oldest = {
-            (kind, name): self._find_oldest(kind, name, faults) for kind in spec.kinds for name in spec.timers[kind]
+            (kind, element): self._find_oldest(kind, name, faults)
+            for kind in spec.kinds
+            for element, name in cluster.list_timers(kind).items()
         }
         self._binders: dict[int, list[object]] = {}
         self._pools: dict[tuple[str, int], ProcessState] = {}
@@ -198,7 +200,7 @@ class Sampler:
         rng, spec = self.rng, self.cluster.spec
         return ProcessState(
             variables={name: self.draw(member.type) for name, member in spec.variables[kind].items()},
-            timers={name: self.draw_age(kind, name) for name in spec.timers[kind] if rng.random() < 0.6},
+            timers={name: self.draw_age(kind, name) for name in self.cluster.list_timers(kind) if rng.random() < 0.6},
             is_up=rng.random() < 0.8,
             is_paused=kind in self._can_pause and rng.random() < 0.3,
         )
@@ -211,7 +213,7 @@ class Sampler:
         spec = self.cluster.spec
         if name in state.variables:
             changed.variables[name] = self.change(state.variables[name], spec.variables[kind][name].type, step, models)
-        elif name in spec.timers[kind]:
+        elif (kind, name) in self._oldest:
             age, oldest = changed.timers.pop(name, None), self._oldest[kind, name]
             if age is not None and step and 0 <= age + step <= (age + step if oldest is None else oldest):
                 changed.timers[name] = age + step
@@ -242,6 +244,13 @@ class Sampler:
                 return Record(map(move, value), value.type)
             return frozenset(map(move, value)) if isinstance(value, frozenset) else value
 
+        def move_timers(kind: str, ages: dict[str, int]) -> dict[str, int]:
+            originals: dict[str, str] = {}
+            for timer in self.cluster.spec.timers[kind]:
+                earlier = cycle(sample.cluster.list_elements(kind, timer))
+                originals |= zip(self.cluster.list_elements(kind, timer), earlier, strict=False)
+            return {element: ages[original] for element, original in originals.items() if original in ages}
+
         def move_world(world: World) -> World:
             states = {move(name): state for name, state in world.processes.items()}
             if is_whole:
@@ -249,7 +258,8 @@ class Sampler:
                     name: world.processes[find_original(name)] for name in chain(*self.cluster.processes.values())
                 }
             for name, state in states.items():
-                states[name] = replace(state, variables={key: move(value) for key, value in state.variables.items()})
+                variables = {key: move(value) for key, value in state.variables.items()}
+                states[name] = replace(state, variables=variables, timers=move_timers(name.kind, state.timers))
             messages = (
                 Message(name, move(sender), move(receiver), tuple(map(move, fields)))
                 for name, sender, receiver, fields in world.messages

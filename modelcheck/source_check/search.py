@@ -468,7 +468,7 @@ class Search:
                 other = self.subject.draw(sampler)
                 return sample._replace(me=other.me, world=other.world._replace(processes=sample.world.processes))
             process = rng.choice(list(sample.world.processes))
-            names = [*sample.world.processes[process].variables, *sample.cluster.spec.timers[process.kind], ""]
+            names = [*sample.world.processes[process].variables, *sample.cluster.list_timers(process.kind), ""]
             read = _Read(process, rng.choice(names), sample.after is not None and rng.random() < 0.5)
         world = sample.after if read.is_after and sample.after is not None else sample.world
         if read.process is None or read.process not in world.processes:

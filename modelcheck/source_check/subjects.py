@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from abc import ABC, abstractmethod
 from collections import abc
 from collections.abc import Iterator, Sequence
@@ -19,7 +20,15 @@ from oneleader.modelcheck.source_check.sampling import Sample, Sampler
 from oneleader.modelcheck.source_check.text.declarations import Cluster, Type
 from oneleader.modelcheck.source_check.text.expressions import Evaluator, Scope
 from oneleader.modelcheck.source_check.text.statements import NoEffect, Reaction, list_bound_names, list_reactions
-from oneleader.modelcheck.source_check.text.values import Message, Process, ProcessState, SpecRuntimeError, Value, World
+from oneleader.modelcheck.source_check.text.values import (
+    Message,
+    Process,
+    ProcessState,
+    SpecRuntimeError,
+    Value,
+    World,
+    name_timer,
+)
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
 from oneleader.spec.formatting.show import show_value
@@ -99,11 +108,19 @@ class Event(Subject):
             sampler.cluster, World({**others, me: state}), me, tuple(sampler.draw(of) for _, of in self.arguments)
         )
 
+    def name_fired_timer(self, sample: Sample) -> str | None:
+        return name_timer(self.name, next(iter(sample.arguments), None)) if self.sort == "timeout" else None
+
+    def _get_index(self, sample: Sample) -> tuple[typed.Name, ...]:
+        """Return the index of a timeout, which is a choice in the typed form."""
+        return tuple(typed.Name(*process) for process in sample.arguments) if self.sort == "timeout" else ()
+
     def _get_state(self, sample: Sample) -> ProcessState:
         """Return the state of a process that can take a step. A timer is disarmed before its handler runs."""
         assert sample.me is not None
         state = sample.world.processes[sample.me]
-        timers = {name: age for name, age in state.timers.items() if (self.sort, self.name) != ("timeout", name)}
+        fired = self.name_fired_timer(sample)
+        timers = {name: age for name, age in state.timers.items() if name != fired}
         is_ready = state.is_up and not state.is_paused and timers == state.timers
         return state if is_ready else ProcessState(state.variables, timers)
 
@@ -115,7 +132,8 @@ class Event(Subject):
     def encode(self, meaning: list[Reaction], form: Form, sample: Sample) -> Effects:
         effects: Effects = {}
         for _, chosen, result, sent in meaning:
-            key = None if result is NoEffect.FAILS else tuple(typed.Name(*process) for process in chosen)
+            choices = (*self._get_index(sample), *(typed.Name(*process) for process in chosen))
+            key = None if result is NoEffect.FAILS else choices
             packets = _sort_by_link([form.encode_message(message) for message in sent])
             effects[key] = result if isinstance(result, NoEffect) else (form.encode_state(self.kind, result), packets)
         return effects
@@ -127,14 +145,20 @@ class Event(Subject):
         state = form.encode_state(self.kind, self._get_state(sample))
         if self.sort == "timeout":  # The step disarms the timer, but leaves it to a handler to clear the counter.
             before = sample.world.processes[sample.me]
+            if self._get_index(sample):  # `Expiry` compares which elements can fire.
+                before = replace(before, timers={**before.timers, str(self.name_fired_timer(sample)): sys.maxsize})
             state = state._replace(values=form.encode_state(self.kind, replace(before, is_paused=False)).values)
+        if self.sort in ("start", "timeout"):  # These handlers must arm an indexed timer as a whole.
+            flags = zip(model.kinds[self.kind].timers, state.armed, strict=True)
+            armed = (is_armed and not (timer.index and self.name in ("", timer.name)) for timer, is_armed in flags)
+            state = state._replace(armed=tuple(armed))
         if self.sort == "message":
             *fields, sender = sample.arguments
             candidates = match_receivers(model, form.encode_message(Message(self.name, sender, sample.me, (*fields,))))
         else:
             events = (event for kind, event in model.handlers if kind == self.kind)
             event = next((event for event in events if name_event(event) == (self.sort, self.name)), None)
-            arguments = tuple(form.encode_all(sample.arguments))
+            arguments = tuple(form.encode_all(sample.arguments)) if self.sort == "input" else ()
             candidates = [] if event is None else match_handlers(model, me, event, arguments)
         return me, state, candidates
 
@@ -143,6 +167,8 @@ class Event(Subject):
         effects: Effects = {}
         cluster = _encode_peers(form, sample)
         for chosen, bound in resolve_choices(form.model, me, state, candidates, cluster):
+            if self._get_index(sample) not in ((), chosen):
+                continue
             after, sent, *_ = run_handlers(form.model, me, state, bound, cluster)
             if after is None:
                 effects[None] = NoEffect.FAILS
@@ -194,6 +220,35 @@ class Event(Subject):
     def find_arguments(self, name: str) -> list[int]:
         bound = (enumerate(list_bound_names(handler)) for handler in self.handlers)
         return [index for names in bound for index, other in names if other == name]
+
+
+@dataclass
+class Expiry(Subject):
+    """Which elements of an indexed timer can fire: those that are armed, and have run for its shortest duration."""
+
+    kind: str
+    timer: str
+    line: int
+
+    def draw(self, sampler: Sampler) -> Sample:
+        me = sampler.rng.choice(sampler.cluster.processes[self.kind])
+        return Sample(sampler.cluster, sampler.draw_world(()), me, ())
+
+    def run_text(self, evaluator: Evaluator, sample: Sample) -> list[int]:
+        scope = Scope(sample.world, sample.me, {})
+        elements = sample.cluster.list_elements(self.kind, self.timer)
+        return [evaluator.read_timer(sample.me, element, scope) for element in elements]
+
+    def encode(self, meaning: list[int], form: Form, sample: Sample) -> list[int]:
+        clocks = form.protocol.clocks
+        clock = None if clocks is None else clocks.timer(self.kind, self.timer)
+        return [number for number, age in enumerate(meaning) if age >= (0 if clock is None else clock.shortest)]
+
+    def run_form(self, form: Form, sample: Sample) -> list[int]:
+        assert sample.me is not None
+        me, state = typed.Name(*sample.me), form.encode_state(self.kind, sample.world.processes[sample.me])
+        candidates = match_handlers(form.model, me, ir.OnTimeout(self.timer))
+        return [key.number for (key,), _ in resolve_choices(form.model, me, state, candidates)]
 
 
 def name_event(event: ir.Event) -> tuple[str, str]:

@@ -12,6 +12,7 @@ from oneleader.modelcheck.semantics.handlers import EventEffect, on_packet, on_r
 from oneleader.modelcheck.semantics.likely_arguments import combine_arguments, list_nearby_numbers
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState, State, Step, StepKind
 from oneleader.modelcheck.semantics.reference import crash_process, get_leader_token, process_at_first
+from oneleader.modelcheck.semantics.timers import list_timers
 from oneleader.modelcheck.trace_validation.spool import Log
 from oneleader.modelcheck.trace_validation.trace_file import (
     Address,
@@ -124,13 +125,12 @@ class LocalSteps:
         if source == "start" and not detail:
             return self.convert_outcome(*self.start(state))
         if source == "timeout" and not detail.startswith(b"["):
-            timer = detail.decode()
-            if (self.name.kind, timer) not in self.model.timer_index:
-                raise InvalidValueError(f"a {self.name.kind} has no timer `{timer}`")
-            handled = on_timeout(self.model, self.name, state, timer)
-            if handled is None:
-                return f"the timer {timer} is not armed"
-            return self.convert_outcome(Step(StepKind.TIMEOUT, self.name, timer), handled)
+            timers = {timer.node_name: timer for timer in list_timers(self.model, self.name.kind)}
+            if (timer := timers.get(detail.decode())) is None:
+                raise InvalidValueError(f"a {self.name.kind} has no timer `{detail.decode()}`")
+            step = timer.make_timeout(self.name)
+            handled = on_timeout(self.model, self.name, state, step.name, step.chosen)
+            return f"the timer {timer.label} is not armed" if handled is None else self.convert_outcome(step, handled)
         raw_arguments = msgspec.json.decode(detail)
         for declared in self.model.spontaneous[self.name.kind]:
             if declared.name == source:
@@ -207,14 +207,11 @@ class LocalSteps:
         A `nat` argument of an input is one of `numbers`, which by default are those near the state's own.
         """
         state = self.states.values[before]
-        results: list[ExpectedResult | str] = []
-        for timer in self.model.kinds[self.name.kind].timers:
-            handled = on_timeout(self.model, self.name, state, timer.name)
-            results += (
-                [self.convert_outcome(Step(StepKind.TIMEOUT, self.name, timer.name), handled)]
-                if handled is not None
-                else []
-            )
+        results = [
+            self.convert_outcome(step, handled)
+            for step in (timer.make_timeout(self.name) for timer in list_timers(self.model, self.name.kind))
+            if (handled := on_timeout(self.model, self.name, state, step.name, step.chosen)) is not None
+        ]
         yield from (result for result in results if isinstance(result, ExpectedResult))
         for event in self.model.spontaneous[self.name.kind]:
             kind = StepKind.INPUT if isinstance(event, OnInput) else StepKind.ACTION

@@ -82,7 +82,7 @@ def _find_coverage_points(model: Model, before: State, name: Name, taken: Replay
     elif step.packet is not None:
         handled = on_packet(model, process, step.packet)
     elif step.kind is StepKind.TIMEOUT:
-        handled = on_timeout(model, name, process, step.name)
+        handled = on_timeout(model, name, process, step.name, step.chosen)
     else:
         event = next(event for event in model.spontaneous[name.kind] if event.name == step.name)
         handled = on_request(model, name, process, event, step.arguments)

@@ -15,6 +15,7 @@ import msgspec
 
 from oneleader.modelcheck.semantics.model import Model, Name
 from oneleader.modelcheck.semantics.reference import process_at_first
+from oneleader.modelcheck.semantics.timers import list_timers
 from oneleader.modelcheck.trace_validation.spool import MAX_REMEMBERED, make_log
 from oneleader.modelcheck.trace_validation.trace_file import (
     LINES,
@@ -29,6 +30,7 @@ from oneleader.modelcheck.trace_validation.trace_file import (
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
 from oneleader.modelcheck.upgrades.renaming import Renaming
 from oneleader.modelcheck.upgrades.transitions import name_switch_action
+from oneleader.spec.lowering.indexed_timers import name_armed_variable
 from oneleader.spec.protocol import Variable
 from oneleader.spec.types import Value
 
@@ -57,7 +59,7 @@ class Side:
         renaming = self.renaming
         line = msgspec.structs.replace(line, state=self.states[key])
         if line.event == "timeout" and line.name:
-            line.name = renaming.timers.get(line.name, line.name)
+            line.name = self._rename_timer(line.name)
         elif line.sender is None and line.step != 1:
             line.event = renaming.requests.get(line.event, line.event)
         if renaming.values:
@@ -75,11 +77,17 @@ class Side:
             values[self._rename_variable(variable)] = _to_json(value, self.renaming.values)
         if self.runs[0] in values:  # The variable is absent if both specs are the same for this process type.
             values[self.runs[0]] = self.runs[1]
-        armed = [timer.name for timer, is_armed in zip(own.timers, held.armed, strict=True) if is_armed]
-        values["armed"] = [self.renaming.timers.get(timer, timer) for timer in armed]
+        armed = (timer.node_name for timer in list_timers(self.own, name.kind) if timer.is_armed(held))
+        values["armed"] = [self._rename_timer(timer) for timer in armed]
         return msgspec.Raw(msgspec.json.encode(values))
 
+    def _rename_timer(self, name: str) -> str:
+        timer, bracket, index = name.partition("[")
+        return self.renaming.timers.get(timer, timer) + bracket + index
+
     def _rename_variable(self, variable: Variable) -> str:
+        if variable.arms is not None:
+            return name_armed_variable(self._rename_timer(variable.arms))
         declared = variable.name if variable.part is None else variable.part.of
         return self.renaming.values.get(declared, declared) + variable.name.removeprefix(declared)
 

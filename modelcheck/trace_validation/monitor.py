@@ -23,6 +23,7 @@ from oneleader.modelcheck.semantics.properties import (
     list_checked_properties,
 )
 from oneleader.modelcheck.semantics.reference import crash_process
+from oneleader.modelcheck.semantics.timers import list_timers
 from oneleader.modelcheck.trace_validation.causal_order import (
     ClusterReplay,
     Progress,
@@ -264,8 +265,8 @@ def _iter_possible_steps(replay: ClusterReplay, progress: Progress) -> Iterator[
     for letter in replay.iter_letters_to(progress, newest_first=True):
         packet = parse_packet(model, replay.names[letter.sender], name, letter.message)
         yield Step(StepKind.DELIVER, name, packet=packet), on_packet(model, state, packet)
-    for timer in model.kinds[name.kind].timers:
-        yield Step(StepKind.TIMEOUT, name, timer.name), on_timeout(model, name, state, timer.name)
+    for step in (timer.make_timeout(name) for timer in list_timers(model, name.kind)):
+        yield step, on_timeout(model, name, state, step.name, step.chosen)
     numbers = list_nearby_numbers(state, (*list_literals(model.protocol), 2**62))  # The last exceeds every range.
     for event in model.spontaneous[name.kind]:
         kind = StepKind.INPUT if isinstance(event, ir.OnInput) else StepKind.ACTION

@@ -136,7 +136,7 @@ def _replay_step(local: LocalSteps, state: int, act: ProcessStep) -> ExpectedRes
     if step.packet is not None:
         return local.convert_outcome(step, on_packet(model, process, step.packet))
     if step.kind is StepKind.TIMEOUT:
-        handled = on_timeout(model, local.name, process, step.name)
+        handled = on_timeout(model, local.name, process, step.name, step.chosen)
         return None if handled is None else local.convert_outcome(step, handled)
     event = next(event for event in model.spontaneous[local.name.kind] if event.name == step.name)
     return local.convert_outcome(step, on_request(model, local.name, process, event, step.arguments))

@@ -17,6 +17,7 @@ import msgspec
 
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState
+from oneleader.modelcheck.semantics.timers import list_timers
 from oneleader.modelcheck.trace_validation.spool import PICKLED, Codec, Log, Storage, make_log
 from oneleader.spec.analysis.founders import assign_founders
 from oneleader.spec.analysis.identity import identity, spec_names
@@ -400,10 +401,14 @@ def parse_state(model: Model, kind: str, raw: bytes) -> ProcessState:
         values.append(_parse_variable(variable.name, model, fields.pop(name), variable.type))
     if fields:
         raise InvalidValueError(f"a {kind} has no variable `{next(iter(fields))}`")
-    timers = [timer.name for timer in declared.timers]
+    timers = {timer.node_name: timer for timer in list_timers(model, kind)}
     if sorted(armed, key=str) != sorted(set(timers).intersection(map(str, armed))):
         raise InvalidValueError(f"`armed` may list only these timers, once each: {', '.join(timers) or 'none'}")
-    return ProcessState(tuple(values), tuple(timer in armed for timer in timers), True)
+    flags = tuple(timer.index is not None or timer.name in armed for timer in declared.timers)
+    state = ProcessState(tuple(values), flags, True)
+    if wrong := [name for name, timer in timers.items() if timer.is_armed(state) != (name in armed)]:
+        raise InvalidValueError(f"`armed` and the variables disagree about `{wrong[0]}`")
+    return state
 
 
 def parse_packet(model: Model, sender: Name, receiver: Name, raw: bytes) -> Packet:

@@ -22,6 +22,7 @@ from oneleader.modelcheck.semantics.model import (
 )
 from oneleader.modelcheck.semantics.properties import FAILURE, STANDARD_TEXTS
 from oneleader.modelcheck.semantics.reference import get_leader_token, is_paused, process_state, take_initial_step
+from oneleader.modelcheck.semantics.timers import list_timers
 from oneleader.modelcheck.traces.compound_values import merge_compound_values
 from oneleader.modelcheck.traces.explain import explain_witness
 from oneleader.modelcheck.traces.state_diff import describe_changes
@@ -38,6 +39,7 @@ from oneleader.spec.formatting.quote import quote
 from oneleader.spec.formatting.show import show_value
 from oneleader.spec.immutable import immutable
 from oneleader.spec.lowering.clocks import hidden_variables
+from oneleader.spec.lowering.indexed_timers import list_written_handlers
 from oneleader.spec.protocol import ProcessKind, PropertyKind
 from oneleader.spec.types import MapType
 
@@ -256,8 +258,8 @@ def describe_trace_step(trace: Trace, number: int, before: State, successor: Suc
 
 def _find_handler_lines(model: Model, successor: Successor) -> tuple[int, ...]:
     """Return the line of each handler that ran, or of the statement that failed before it could have any effect."""
-    handlers = (model.protocol.written or model.protocol).handlers
-    lines = [handler.span.line for handler in handlers if handler.point in successor.taken]
+    handlers = list_written_handlers(model.protocol.written or model.protocol)
+    lines = [handler.span.line for _, handler in handlers if handler.point in successor.taken]
     if not lines and successor.failure is not None:
         lines = [successor.failure.span.line]
     return tuple(dict.fromkeys(filter(None, lines)))
@@ -270,11 +272,12 @@ def start_scene(trace: Trace) -> StepDescription:
     for kind, processes in zip(model.protocol.kinds, trace.start.processes, strict=True):
         hidden = hidden_variables(kind) if model.protocol.clocks is not None and trace.is_initial else ()
         if len(set(processes)) == 1 and len(processes) > 1:
-            described.append(f"each {kind.name} has {_describe_process(kind, processes[0], hidden)}")
+            described.append(f"each {kind.name} has {_describe_process(model, kind, processes[0], hidden)}")
         else:
             names = (Name(kind.name, number) for number in range(len(processes)))
             described += [
-                f"{name} has {_describe_process(kind, p, hidden)}" for name, p in zip(names, processes, strict=True)
+                f"{name} has {_describe_process(model, kind, p, hidden)}"
+                for name, p in zip(names, processes, strict=True)
             ]
     if not trace.is_initial:
         described += _describe_environment(model, trace.start)
@@ -323,17 +326,19 @@ def _mark_down(process: ProcessState) -> ProcessState:
     return process._replace(up=False)
 
 
-def _describe_process(kind: ProcessKind, process: ProcessState, hidden: tuple[str, ...]) -> str:
+def _describe_process(model: Model, kind: ProcessKind, process: ProcessState, hidden: tuple[str, ...]) -> str:
     parts = []
     variables = {
-        entry.name: (entry.type, value, entry.part) for entry, value in zip(kind.variables, process.values, strict=True)
+        entry.name: (entry.type, value, entry.part)
+        for entry, value in zip(kind.variables, process.values, strict=True)
+        if entry.arms is None
     }
     for name, text in merge_compound_values((name, *entry) for name, entry in variables.items() if name not in hidden):
         value_type = variables[name][0] if name in variables else None
         if isinstance(value_type, MapType) and len(variables[name][1]) > 1 and len(set(variables[name][1])) == 1:
             text = f"{show_value(variables[name][1][0], value_type.value)} for each {value_type.key}"
         parts.append(f"{name} = {text}")
-    parts += [f"{timer.name} armed" for timer, armed in zip(kind.timers, process.armed, strict=True) if armed]
+    parts += [f"{timer.label} armed" for timer in list_timers(model, kind.name) if timer.is_armed(process)]
     return ", ".join(parts) or "no variables"
 
 

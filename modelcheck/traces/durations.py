@@ -12,12 +12,13 @@ from itertools import chain, product
 from oneleader.modelcheck.semantics.handlers import run_handlers
 from oneleader.modelcheck.semantics.model import Model, Name, State, Step, StepKind
 from oneleader.modelcheck.semantics.reference import process_state, resolve_choices
+from oneleader.modelcheck.semantics.timers import SingleTimer, find_fired_timer, list_timers
 from oneleader.modelcheck.traces.step_effects import match_step
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import FaultKind, Timer
+from oneleader.spec.protocol import FaultKind
 
-Clock = tuple[Name, Timer]
+Clock = tuple[Name, SingleTimer]
 STARTS = (StepKind.RESTART, StepKind.DISK_LOSS, StepKind.RECOVER)
 
 
@@ -47,23 +48,22 @@ def find_contradiction(trace: Trace) -> Contradiction | None:
         if name is None:
             continue
         if step.kind is StepKind.TIMEOUT:
-            fired = name, model.kinds[name.kind].timers[model.timer_index[name.kind, step.name]]
+            fired = name, find_fired_timer(model, step)
             if (overdue := zone.wait_for(fired)) is not None:
                 return Contradiction(number, fired, overdue)
         if successor.state is not None:
             armed = _list_armed(model, successor.state, name)
             resets = _find_resets(model, before, step, name)
-            for timer in model.kinds[name.kind].timers:
+            for timer in list_timers(model, name.kind):
                 if timer not in armed:
                     zone.stop((name, timer))
-                elif timer.name in resets or step.kind in STARTS:
+                elif timer.label in resets or step.kind in STARTS:
                     zone.reset((name, timer))
     return None
 
 
-def _list_armed(model: Model, state: State, name: Name) -> list[Timer]:
-    flags = process_state(model, state, name).armed
-    return [timer for timer, is_armed in zip(model.kinds[name.kind].timers, flags, strict=True) if is_armed]
+def _list_armed(model: Model, state: State, name: Name) -> list[SingleTimer]:
+    return [timer for timer in list_timers(model, name.kind) if timer.is_armed(process_state(model, state, name))]
 
 
 def _find_resets(model: Model, state: State, step: Step, name: Name) -> frozenset[str]:
@@ -95,14 +95,14 @@ class _Zone:
     def let_time_pass(self) -> None:
         """Allow any delay after which no timer is overdue."""
         for clock in self._clocks:
-            limits = (self._bounds[clock, other] + other[1].high for other in self._clocks)
+            limits = (self._bounds[clock, other] + other[1].declared.high for other in self._clocks)
             self._bounds[clock, None] = min(limits, default=math.inf)
 
     def wait_for(self, clock: Clock) -> Clock | None:
         """Require that a timer has run for its duration. If that is impossible, return the timer that prevents it."""
-        bounds, duration = self._bounds, clock[1].low
+        bounds, duration = self._bounds, clock[1].declared.low
         if bounds[clock, None] < duration:
-            return min(self._clocks, key=lambda other: bounds[clock, other] + other[1].high)
+            return min(self._clocks, key=lambda other: bounds[clock, other] + other[1].declared.high)
         for first, second in product((None, *self._clocks), repeat=2):
             bounds[first, second] = min(bounds[first, second], bounds[first, None] - duration + bounds[clock, second])
         return None

@@ -10,6 +10,7 @@ from dataclasses import replace
 from oneleader.modelcheck.semantics.evaluate import make_reader
 from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind, Successor
 from oneleader.modelcheck.semantics.reference import process_state
+from oneleader.modelcheck.semantics.timers import list_timers
 from oneleader.modelcheck.traces.describe import StepDescription, Tone, TraceDescription
 from oneleader.modelcheck.traces.slicing import Slice, SlicedStep, count_ticks, find_senders, slice_trace
 from oneleader.modelcheck.traces.state_diff import describe_changes
@@ -116,7 +117,7 @@ def _get_value(model: Model, state: State, location: Location) -> object:
     """Return the value of a variable, or whether a timer is armed."""
     process, place = process_state(model, state, location.process), (location.process.kind, location.name)
     if place in model.timer_index:
-        return process.armed[model.timer_index[place]]
+        return [timer.is_armed(process) for timer in list_timers(model, place[0]) if timer.declared.name == place[1]]
     return process.values[model.variable_index[place]]
 
 
@@ -140,10 +141,11 @@ def _list_effects(
     shown = {name for name, whole in wholes.items() if whole in changed & read}
     effects = list(describe_changes(model, before, _restrict_changes(model, before, after, actor, shown)))
     old, new = process_state(model, before, actor), process_state(model, after, actor)
-    for timer, was_armed, is_armed in zip(kind.timers, old.armed, new.armed, strict=True):
-        is_own = successor.step.kind is StepKind.TIMEOUT and successor.step.name == timer.name
-        if (location := Location(actor, timer.name)) in step.used and location not in transient and not is_own:
-            effects.append(f"{timer.name} {'disarmed' if not is_armed else 'restarted' if was_armed else 'armed'}")
+    for timer in list_timers(model, kind.name):
+        was_armed, is_armed, location = timer.is_armed(old), timer.is_armed(new), Location(actor, timer.declared.name)
+        is_changed = timer.key is None or was_armed != is_armed or timer.count_ticks(old) != timer.count_ticks(new)
+        if location in step.used and location not in transient and is_changed and not timer.fires_in(successor.step):
+            effects.append(f"{timer.label} {'disarmed' if not is_armed else 'restarted' if was_armed else 'armed'}")
     return effects
 
 

@@ -6,9 +6,10 @@ from collections.abc import Iterator
 
 from oneleader.modelcheck.semantics.model import Model, State
 from oneleader.modelcheck.semantics.reference import process_state
+from oneleader.modelcheck.semantics.timers import list_timers
 from oneleader.modelcheck.traces.compound_values import merge_compound_values
 from oneleader.spec.formatting.show import show_value
-from oneleader.spec.lowering.clocks import hidden_variables
+from oneleader.spec.lowering.clocks import list_unwritten_variables
 from oneleader.spec.types import MapType, Type, Value
 
 
@@ -27,7 +28,7 @@ def describe_changes(model: Model, before: State, after: State, *, named: bool =
         prefix = "" if len(differing) == 1 and not named else f"{name}."
         kind = model.protocol.kind(name.kind)
         old, new = process_state(model, before, name), process_state(model, after, name)
-        hidden = hidden_variables(kind) if model.protocol.clocks is not None else ()
+        hidden = list_unwritten_variables(model.protocol, kind)
         visible = [
             (variable, old_value, new_value)
             for variable, old_value, new_value in zip(kind.variables, old.values, new.values, strict=True)
@@ -50,9 +51,9 @@ def describe_changes(model: Model, before: State, after: State, *, named: bool =
                 yield f"{prefix}{label} {old_text} -> {new_text}"
         if named and old.up != new.up:
             yield f"{name} {'up -> down' if old.up else 'down -> up'}"
-        for timer, was_armed, is_armed in zip(kind.timers, old.armed, new.armed, strict=True):
-            if was_armed != is_armed:
-                yield f"{prefix}{timer.name} {'armed' if is_armed else 'disarmed'}"
+        for timer in list_timers(model, kind.name):
+            if timer.is_armed(old) != timer.is_armed(new):
+                yield f"{prefix}{timer.label} {'armed' if timer.is_armed(new) else 'disarmed'}"
 
 
 def _describe_value_changes(label: str, old: Value, new: Value, value_type: Type) -> Iterator[str]:

@@ -6,9 +6,10 @@ from collections.abc import Iterator
 
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.reference import get_leader_token, is_paused, process_state
+from oneleader.modelcheck.semantics.timers import list_timers
 from oneleader.modelcheck.traces.compound_values import merge_compound_values
 from oneleader.spec.formatting.show import show_duration, show_value
-from oneleader.spec.lowering.clocks import hidden_variables
+from oneleader.spec.lowering.clocks import list_unwritten_variables
 from oneleader.spec.types import MapType
 
 Table = tuple[tuple[str, ...], ...]
@@ -28,7 +29,7 @@ def _list_cells(model: Model, state: State, name: Name) -> Iterator[tuple[str, s
     if model.protocol.leader is not None and model.protocol.leader.kind == name.kind:
         token = get_leader_token(model, state, name)
         yield "(leads)", "no" if token is None else f"token {token}"
-    hidden = () if clocks is None else hidden_variables(kind)
+    hidden = list_unwritten_variables(model.protocol, kind)
     entries = {
         variable.name: (variable.name, variable.type, value, variable.part)
         for variable, value in zip(kind.variables, process.values, strict=True)
@@ -40,9 +41,9 @@ def _list_cells(model: Model, state: State, name: Name) -> Iterator[tuple[str, s
                 yield f"{label}[{show_value(key, map_type.key)}]", show_value(value, map_type.value)
         else:
             yield label, text
-    for timer, is_armed in zip(kind.timers, process.armed, strict=True):
-        text = "armed" if is_armed else "stopped"
-        if is_armed and clocks is not None and (clock := clocks.timer(kind.name, timer.name)) is not None:
-            ticks = process.values[model.variable_index[kind.name, clock.variable]]
+    for timer in list_timers(model, kind.name):
+        text = "armed" if timer.is_armed(process) else "stopped"
+        if timer.is_armed(process) and clocks is not None and (clock := timer.clock) is not None:
+            ticks = timer.count_ticks(process)
             text += f" for {show_duration(ticks * clocks.timing.tick)}{' or more' if ticks == clock.top else ''}"
-        yield f"timer {timer.name}", text
+        yield f"timer {timer.label}", text

@@ -19,6 +19,7 @@ from oneleader.modelcheck.semantics.handlers import (
 )
 from oneleader.modelcheck.semantics.model import Model, Name, ProcessState, State, Step, StepKind
 from oneleader.modelcheck.semantics.reference import process_state, resolve_choices
+from oneleader.modelcheck.semantics.timers import list_timers
 from oneleader.spec import protocol as ir
 from oneleader.spec.lowering.clock_limits import name_clock_variable
 from oneleader.spec.types import Value
@@ -28,7 +29,7 @@ MAX_IMAGINED_EVENTS = 12
 
 
 class Location(NamedTuple):
-    """A variable or a timer of one process. A timer includes its clock."""
+    """A variable or a timer of one process. A timer includes its clock and all its elements."""
 
     process: Name
     name: str
@@ -38,7 +39,7 @@ def list_slots(model: Model, name: Name) -> list[Location]:
     """Return the location of each of a process's values, followed by that of each of its timers."""
     kind = model.kinds[name.kind]
     timers = {name_clock_variable(timer.name): timer.name for timer in kind.timers}
-    labels = (*(timers.get(variable.name, variable.name) for variable in kind.variables), *timers.values())
+    labels = (*(item.arms or timers.get(item.name, item.name) for item in kind.variables), *timers.values())
     return [Location(name, label) for label in labels]
 
 
@@ -148,7 +149,7 @@ def imagine_writes(model: Model, state: State, step: Step) -> set[Location]:
 
 def iter_running_timers(model: Model, state: State, name: Name) -> Iterator[tuple[Location, int, int]]:
     """Yield each timer of a process that must fire by a deadline, with its elapsed and its remaining ticks."""
-    values = process_state(model, state, name).values
-    for clock in model.protocol.clocks.timers if model.protocol.clocks is not None else ():
-        if clock.kind == name.kind and (elapsed := values[model.variable_index[name.kind, clock.variable]]) >= 0:
+    process = process_state(model, state, name)
+    for timer in list_timers(model, name.kind):
+        if (clock := timer.clock) is not None and (elapsed := timer.count_ticks(process)) >= 0:
             yield Location(name, clock.timer), elapsed, clock.longest - elapsed

@@ -11,6 +11,7 @@ from oneleader.modelcheck.semantics.model import (
     Step,
     StepKind,
 )
+from oneleader.modelcheck.semantics.timers import find_fired_timer
 from oneleader.modelcheck.traces.compound_values import merge_compound_values
 from oneleader.spec.environment import ProcessStep, find_step
 from oneleader.spec.formatting.show import show_duration, show_value
@@ -45,6 +46,8 @@ def describe_packet(model: Model, packet: Packet) -> str:
 
 def describe_step(model: Model, step: Step) -> str:
     """Return a short description of a step and the process that takes it."""
+    if step.kind is StepKind.TIMEOUT and step.chosen and (timer := find_fired_timer(model, step)).key is not None:
+        return f"{step.process}: timeout {timer.label}"
     chosen = f", choosing {' and '.join(map(str, step.chosen))}" if step.chosen else ""
     return _describe_action(model, step) + chosen
 

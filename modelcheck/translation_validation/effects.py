@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from oneleader.modelcheck.proof.trusted.encode.logic import (
@@ -13,15 +13,18 @@ from oneleader.modelcheck.proof.trusted.encode.logic import (
     choice,
     conjunction,
     disjunction,
+    equal,
     negation,
 )
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encode.sorts import process_sort
 from oneleader.modelcheck.proof.trusted.encode.values import Members
 from oneleader.modelcheck.translation_validation.source import UnsupportedSourceError
 from oneleader.modelcheck.translation_validation.values import (
     MessageValue,
     ObjectValue,
     StringValue,
+    TimerElement,
     TimerSet,
     Value,
     set_of,
@@ -52,6 +55,11 @@ class Effects:
     """For each reset timer, the condition for each origin that it may count from: now (the empty name), or the
     origin that a named timer had before the step. Missing entries are false.
     """
+    elements: dict[tuple[str, Term], tuple[Term, Term]] = field(default_factory=dict)
+    """Like `timers`, for each element of an indexed timer."""
+    indices: Mapping[str, str] = field(default_factory=dict)
+    """The process type of the index of each timer that has one."""
+    fired: TimerElement | None = None
     changes: int = 0
     """The number of side effects so far. It detects effects in code whose evaluation order or count is unspecified."""
     begun: bool = False
@@ -92,9 +100,21 @@ class Effects:
                 path = self._record_origin(timer, since, timers, path, node)
             case "stop", [StringValue(timer)]:
                 self._set_timer(now, timer, FALSE, path, node)
+            case "reset" | "stop", [TimerElement() as element]:
+                self._set_element(setting, element, TRUE if method == "reset" else FALSE, path, node)
             case _:
                 raise UnsupportedSourceError(f"a call of `{method}`", node)
         return path
+
+    def _set_element(self, setting: Setting, element: TimerElement, on: Term, path: Term, node: ast.AST) -> None:
+        index = self.indices.get(element.timer)
+        if index is None or element.key.sort != process_sort(index):
+            raise UnsupportedSourceError(f"an unknown element of the timer `{element.timer}`", node)
+        self.change(node)
+        for process in setting.processes[index]:
+            when = conjunction((path, equal(element.key, process)))
+            was_reset, was_stopped = self.elements.get((element.timer, process), (FALSE, FALSE))
+            self.elements[element.timer, process] = choice(when, on, was_reset), choice(when, negation(on), was_stopped)
 
     def _set_timer(self, now: ObjectValue, timer: str, on: Term, path: Term, node: ast.AST) -> None:
         """Record that a timer is reset or stopped."""

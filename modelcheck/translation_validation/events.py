@@ -40,13 +40,14 @@ from oneleader.modelcheck.translation_validation.values import (
     MessageValue,
     ObjectValue,
     StringValue,
+    TimerElement,
     TimerSet,
     Value,
     as_python,
 )
 from oneleader.modelcheck.translation_validation.wiring import Names
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Event, Message, OnAction, OnInput, OnStart, OnTimeout, Protocol, Variable
+from oneleader.spec.protocol import Event, Message, OnAction, OnInput, OnStart, OnTimeout, Protocol, Timer, Variable
 from oneleader.spec.types import OptionType, ProcessType, SetType, Type
 
 
@@ -107,7 +108,7 @@ def iter_cases(
         if message.receiver == kind:
             yield _delivery_case(both, message)
     for timer in setting.kinds[kind].timers:
-        yield _build_case(both, OnTimeout(timer.name), f"{timer.name} fires", "timeout", [StringValue(timer.name)])
+        yield _timeout_case(both, timer)
     yield _build_case(both, OnStart(), "starts", "start")
     for event in dict.fromkeys(strip_bindings(handler.event) for handler in protocol.handlers if handler.kind == kind):
         if isinstance(event, OnAction | OnInput):
@@ -135,7 +136,8 @@ def _build_pre_state(setting: Setting, kind: str, source: Source, names: Names) 
     attributes: dict[str, Value] = {
         python: as_python(begun.values[name], types[python]) for python, name in names.variables.items()
     }
-    state = ObjectValue("State", {**attributes, "armed": TimerSet(begun.armed)})
+    armed = {timer.name: begun.armed[timer.name] for timer in declared.timers if timer.index is None}
+    state = ObjectValue("State", {**attributes, "armed": TimerSet(armed)})
     return PreState(Module(setting, kind, source, types, messages), names, begun, state)
 
 
@@ -157,6 +159,15 @@ def _delivery_case(both: PreState, message: Message) -> Case:
         carried=[*carried, sender],
         unknown=unknown,
     )
+
+
+def _timeout_case(both: PreState, timer: Timer) -> Case:
+    event, text = OnTimeout(timer.name), f"{timer.name} fires"
+    if timer.index is None:
+        return _build_case(both, event, text, "timeout", [StringValue(timer.name)])
+    unknown = Unknowns(both.module.setting)
+    key = unknown.process("key", timer.index)
+    return _build_case(both, event, text, "timeout", [TimerElement(timer.name, key)], [key], unknown)
 
 
 def _request_case(both: PreState, event: OnAction | OnInput) -> Case:
@@ -182,7 +193,8 @@ def _build_case(
     """Build the case that compares the spec's step for an event with a call of the generated `function`."""
     module, me = both.module, both.spec_state.me
     meaning = execute_event(module.setting, module.kind, event, me, dict(enumerate(carried)))
-    effects = Effects()
+    indices = {timer.name: timer.index for timer in module.setting.kinds[module.kind].timers if timer.index}
+    effects = Effects(indices=indices, fired=next((item for item in given if isinstance(item, TimerElement)), None))
     result = call(module, function, [me, AllProcesses(), both.state, *given], effects)
     goals = build_step_goals(both, meaning, result, effects, may_be_none=isinstance(event, OnAction | OnInput))
     return _case(both, text, goals, unknown or Unknowns(module.setting))

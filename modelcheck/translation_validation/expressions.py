@@ -40,6 +40,7 @@ from oneleader.modelcheck.translation_validation.values import (
     ObjectValue,
     SequenceValue,
     StringValue,
+    TimerElement,
     Value,
     coerce_to_type,
     everyone_of,
@@ -133,6 +134,10 @@ class Evaluation(ABC):
                 return select_value(self.setting, holds, yes, no, node)
             case ast.Set(elements) | ast.Tuple(elements):
                 return SequenceValue(tuple(map(self.evaluate, elements)), isinstance(node, ast.Set))
+            case ast.JoinedStr([ast.Constant(str(start)), ast.FormattedValue(key, -1, None), ast.Constant("]")]) if (
+                start.endswith("[") and isinstance(process := self.evaluate(key), logic.Term)
+            ):
+                return TimerElement(start.removesuffix("["), process)
             case ast.Call(function, given, keywords):
                 return self._evaluate_call(function, given, keywords, node)
             case _:

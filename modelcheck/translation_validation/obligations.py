@@ -114,6 +114,10 @@ def build_step_goals(
         alike = [equal(*pair) for pair in zip(meaning.timers[timer], done, strict=True)]
         formula = implication(succeeds, conjunction(alike))
         goals.append(Goal(f"told-{timer}", f"the operation on `{timer}`", formula))
+    for position, ((timer, key), expected) in enumerate(meaning.elements.items()):
+        pairs = zip(expected, effects.elements.get((timer, key), (FALSE, FALSE)), strict=True)
+        formula = implication(succeeds, conjunction(equal(*pair) for pair in pairs))
+        goals.append(Goal(f"told-element-{position}", f"the operation on `{timer}[{key!r}]`", formula))
     goals += [
         Goal(f"sent-{number}", f"what is sent to {receiver}", implication(succeeds, formula))
         for number, (receiver, formula) in enumerate(_same_sent(both.module, meaning.sent, effects.sent))

@@ -13,6 +13,7 @@ from oneleader.modelcheck.translation_validation.source import UnsupportedSource
 from oneleader.modelcheck.translation_validation.values import (
     AllProcesses,
     ConditionalValue,
+    IndexText,
     MessageValue,
     NoneValue,
     ObjectValue,
@@ -39,7 +40,7 @@ from oneleader.spec.analysis.founders import FOUNDERS, find_founder_variables
 from oneleader.spec.types import kind_of
 
 SIGNS = {ast.Add: "+", ast.Sub: "-", ast.Mult: "*"}
-PYTHONS = ("len", "min", "max")
+PYTHONS = ("int", "len", "min", "max")
 """The supported Python built-ins. All other functions come from the runtime."""
 
 
@@ -124,6 +125,8 @@ def evaluate_call(setting: Setting, name: str, given: Sequence[Value], node: ast
     """Return the result of a built-in or runtime function, and the condition under which it raises `Impossible`."""
     given = [operand if isinstance(operand, Members) else resolve_count(setting, operand) for operand in given]
     match name, given:
+        case "int", [IndexText(key)]:
+            return key, logic.FALSE
         case "len", [Members() as members]:
             return _count_members(setting, require_frozen_set(members, node)), logic.FALSE
         case "min" | "max", [logic.Term(sort="number") as term, logic.Term(sort="number") as other]:

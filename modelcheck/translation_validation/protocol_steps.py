@@ -22,7 +22,7 @@ from oneleader.modelcheck.proof.trusted.encode.transitions.handler_paths import 
     begin_handler,
     execute,
 )
-from oneleader.modelcheck.proof.trusted.encode.values import Symbolic, merge_values
+from oneleader.modelcheck.proof.trusted.encode.values import Entries, Symbolic, as_term, merge_values
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
@@ -41,7 +41,10 @@ class SymbolicResult:
     timers: Mapping[str, tuple[Term, ...]]
     """For each timer, the conditions that its last operation was a reset, that it was a stop, that it counts from
     now, and that it counts from each timer's earlier origin, in declaration order.
+    Like `armed`, it leaves out indexed timers.
     """
+    elements: Mapping[tuple[str, Term], tuple[Term, Term]]
+    """For each element of an indexed timer, the conditions that its last operation was a reset, and a stop."""
 
 
 def execute_event(
@@ -50,7 +53,28 @@ def execute_event(
     """Execute the first handler of an event whose guard holds. `given` has the event's arguments by position."""
     setting = replace(setting, protocol=_instrument(setting.protocol, kind))
     begun = begin_handler(setting, base_view(setting), kind, me)
-    timers = list(begun.armed)
+    result = _execute_handlers(begun, event, given)
+    elements = {}
+    for variable in setting.kinds[kind].variables:
+        if variable.arms is not None and isinstance(flags := begun.values[variable.name], Entries):
+            # No handler reads these flags. So an element was reset if it ends up armed although none was, and the
+            # other way round.
+            starts = (Entries(flags.key, lambda _, flag=flag: flag) for flag in (FALSE, TRUE))  # type: ignore[misc]
+            runs = (replace(begun, values={**begun.values, variable.name: start}) for start in starts)
+            from_none, from_all = (_execute_handlers(run, event, given).values[variable.name] for run in runs)
+            assert isinstance(from_none, Entries) and isinstance(from_all, Entries)
+            for key in setting.processes[flags.key]:
+                elements[variable.arms, key] = as_term(from_none.at(key)), negation(as_term(from_all.at(key)))
+    return replace(result, elements=elements)
+
+
+def _list_single_timers(protocol: Protocol, kind: str) -> list[str]:
+    return [timer.name for timer in protocol.kind(kind).timers if timer.index is None]
+
+
+def _execute_handlers(begun: HandlerState, event: ir.Event, given: Mapping[int, Symbolic]) -> SymbolicResult:
+    setting, kind = begun.setting, begun.kind
+    timers = _list_single_timers(setting.protocol, kind)
     notes = {note: FALSE for timer in timers for note in (*_notes(timer), *_origins(timer, timers))}
     notes |= {f"{timer}/from/{timer}": TRUE for timer in timers}
     begun = replace(begun, armed={**begun.armed, **notes})
@@ -70,9 +94,8 @@ def execute_event(
         armed = {name: choice(when, end.armed[name], old) for name, old in armed.items()}
     fails = disjunction(end.fails for _, end in ends)
     done = {timer: tuple(armed.pop(n) for n in (*_notes(timer), *_origins(timer, timers))) for timer in timers}
-    return SymbolicResult(
-        negation(passed), fails, values, armed, tuple(send for _, end in ends for send in end.sent), done
-    )
+    sent = tuple(send for _, end in ends for send in end.sent)
+    return SymbolicResult(negation(passed), fails, values, {timer: armed[timer] for timer in timers}, sent, done, {})
 
 
 def _notes(timer: str) -> tuple[str, str]:
@@ -87,7 +110,7 @@ def _origins(timer: str, timers: Sequence[str]) -> tuple[str, ...]:
 
 def _instrument(protocol: Protocol, kind: str) -> Protocol:
     """Instrument timer statements with ghost timers, because the state does not show that an armed timer was reset."""
-    timers = [timer.name for timer in protocol.kind(kind).timers]
+    timers = _list_single_timers(protocol, kind)
     return replace(
         protocol,
         handlers=tuple(replace(handler, body=_with_notes(handler.body, timers)) for handler in protocol.handlers),
@@ -148,5 +171,5 @@ def _bind_parameters(handler: ir.Handler, event: ir.Event, given: Mapping[int, S
     elif isinstance(handler.event, ir.OnInput):
         locals_ = [*handler.event.parameters]
     else:
-        locals_ = []
+        locals_ = [choice.local for choice in handler.choices]  # The index of an indexed timer.
     return {local.identity: given[position] for position, local in enumerate(locals_)}

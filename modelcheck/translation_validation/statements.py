@@ -21,10 +21,12 @@ from oneleader.modelcheck.translation_validation.expressions import Evaluation, 
 from oneleader.modelcheck.translation_validation.source import UnsupportedSourceError, is_taken, parameters_of
 from oneleader.modelcheck.translation_validation.values import (
     AllProcesses,
+    IndexText,
     MessageValue,
     NoneValue,
     ObjectValue,
     StringValue,
+    TimerElement,
     TimerSet,
     Value,
     coerce_to_type,
@@ -35,6 +37,8 @@ from oneleader.modelcheck.translation_validation.values import (
 
 MAX_CALL_DEPTH: Final = 20
 """The maximum call depth."""
+SPLIT_TIMER: Final = "name, _, index = timer.removesuffix(']').partition('[')"
+"""The only statement that takes a string apart."""
 
 
 def call(module: Module, name: str, given: Sequence[Value], effects: Effects) -> Value:
@@ -90,6 +94,8 @@ class Frame(Evaluation):
                 if now.class_name != "Now" or now.attributes:
                     raise UnsupportedSourceError("a step that begins twice", node)
                 now.attributes.update(me=self.evaluate(me), armed=self.evaluate(armed))
+            case ast.Assign([ast.Tuple()]) if ast.unparse(node) == SPLIT_TIMER:
+                self._split_timer(node)
             case ast.Expr(value) | ast.Assign([ast.Name("_")], value):
                 self.evaluate(value)
             case ast.Assign([ast.Name(name)], value):
@@ -132,6 +138,18 @@ class Frame(Evaluation):
             value = select_value(self.setting, self.live, value, old, node)
         self.locals[name] = value
 
+    def _split_timer(self, node: ast.AST) -> None:
+        match self.locals.get("timer"):
+            case TimerElement(timer, key):
+                parts: tuple[Value, Value] = StringValue(timer), IndexText(key)
+            case StringValue(timer) if timer.isidentifier():
+                parts = StringValue(timer), StringValue("")
+            case _:
+                raise UnsupportedSourceError("the parts of something that is no timer", node)
+        self.locals.pop("_", None)
+        for name, part in zip(("name", "index"), parts, strict=True):
+            self._bind(name, part, node)
+
     def _assign(self, thing: ObjectValue, attribute: str, value: Value, node: ast.AST) -> None:
         type_ = self.module.variables.get(attribute)
         old = thing.attributes.get(attribute)
@@ -154,6 +172,8 @@ class Frame(Evaluation):
         armed = dict(timers.armed)
         for element in elements:
             word = self.evaluate(element)
+            if isinstance(word, TimerElement) and word is self.effects.fired and not self.effects.elements:
+                continue  # The handler must stop the element that has fired, unless it resets it.
             if not isinstance(word, StringValue) or word.text not in armed:
                 raise UnsupportedSourceError("an unknown timer", element)
             armed[word.text] = choice(self.live, FALSE, armed[word.text])

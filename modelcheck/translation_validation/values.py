@@ -119,10 +119,27 @@ class OptionalObject:
     instance: ObjectValue
 
 
+@immutable
+class TimerElement:
+    """The name of one element of an indexed timer, such as `session[0]`."""
+
+    timer: str
+    key: logic.Term
+
+
+@immutable
+class IndexText:
+    """The digits of the number of a process, as they stand in a `TimerElement`."""
+
+    key: logic.Term
+
+
 Value = (
     Symbolic
     | NoneValue
     | StringValue
+    | TimerElement
+    | IndexText
     | TimerSet
     | SequenceValue
     | ConditionalValue

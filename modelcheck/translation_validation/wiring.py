@@ -272,6 +272,8 @@ def _build_description(protocol: Protocol, kind: ProcessKind, names: Names) -> d
         ),
         "timers": f"{{{timers}}}",
     }
+    if indices := {timer.name: timer.index for timer in kind.timers if timer.index is not None}:
+        expected["indexed_timers"] = repr(indices)
     expected |= {hook: hook for hook in ("initial", "restarted", "start", "receive", "timeout", "leader")}
     for variable in kind.variables:
         if variable.founders:

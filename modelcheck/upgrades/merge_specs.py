@@ -135,7 +135,8 @@ def _find_conflicts(
         for other_place in {owners[spelling] for spelling in _spell(place, parts) if spelling in owners}:
             other = others[other_place]
             if isinstance(member, syntax.TimerMember):
-                timers |= set() if isinstance(other, syntax.TimerMember) else {name}
+                is_alike = isinstance(other, syntax.TimerMember) and str(other.index) == str(member.index)
+                timers |= set() if is_alike else {name}
                 continue
             is_kept = all(isinstance(one, syntax.VariableMember) and one.durable for one in (member, other))
             shared_durable |= {name} if is_kept and place not in reshaped else set()

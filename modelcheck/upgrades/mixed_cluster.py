@@ -46,6 +46,7 @@ from oneleader.spec.environment import (
 )
 from oneleader.spec.formatting.format import format_declaration, format_source
 from oneleader.spec.immutable import immutable
+from oneleader.spec.lowering.indexed_timers import list_written_handlers
 from oneleader.spec.parsing.parser import parse
 from oneleader.spec.protocol import Bound, Check, Fault, FaultKind, Network, ProcessKind, Protocol, Timing
 from oneleader.spec.source import NOWHERE, Source
@@ -499,10 +500,10 @@ def _group_by_event(
     groups: dict[tuple[str, str, str], tuple[syntax.HandlerItem, ...]] = {}
     handlers = (item for item in items if isinstance(item, syntax.HandlerItem))
     # A guard that can have a runtime error becomes two handlers, which have the same span.
-    typed = {handler.span: handler for handler in protocol.handlers}
-    for item, handler in zip(handlers, typed.values(), strict=True):
+    kinds = {handler.span: kind for kind, handler in list_written_handlers(protocol)}
+    for item, span in zip(handlers, sorted(kinds), strict=True):
         if item.event != "start":
-            key = handler.kind, item.event, str(item.name)
+            key = kinds[span], item.event, str(item.name)
             groups[key] = (*groups.get(key, ()), item)
     return groups
 

@@ -78,6 +78,10 @@ class _Renamer:
                 return replace(part, word=_rename(word, by.local if word.text in scope else by.values))
             case syntax.CallOf(Word("armed" | "elapsed")) | syntax.FieldOf(_, Word("armed" | "elapsed"), (_,)):
                 (timer,) = original.arguments
+                if isinstance(timer, syntax.IndexOf):
+                    assert isinstance(timer.object, syntax.NameOf)
+                    renamed = replace(timer.object, word=_rename(timer.object.word, by.timers))
+                    return replace(part, arguments=(replace(timer, object=renamed, key=self.rename(timer.key, scope)),))
                 return replace(part, arguments=(replace(timer, word=_rename(timer.word, by.timers)),))
             case syntax.CallOf(function):
                 return replace(part, function=_rename(function, by.called))

@@ -98,7 +98,7 @@ def build_switch_handlers(
         suffix += "_"
     starts = [_format_start(items, kind) for items in (sides.old, sides.new)]
     resets = [f"{name} := {value}" for name, value in _iter_volatile(sides, kind)]
-    resets += [f"stop {timer}" for timer in _iter_timers(sides, kind)]
+    resets += _format_stops(sides, kind, f"{names.runs}_key")
     to_new = [*_format_assignments(kept.new), *_format_assignments(kept.old_at_first)]
     to_old = [*_format_assignments(kept.old), *_format_assignments(kept.new_at_first)]
     match mode:
@@ -181,9 +181,15 @@ def _iter_volatile(sides: Sides, kind: str) -> Iterator[tuple[str, str]]:
     yield from initial_values.items()
 
 
-def _iter_timers(sides: Sides, kind: str) -> Iterator[str]:
+def _format_stops(sides: Sides, kind: str, key: str) -> Lines:
+    """Return the statements that stop all timers. `key` is an unused name."""
     members = (*_iter_members(sides.new, kind), *_iter_members(sides.old, kind))
-    yield from dict.fromkeys(member.name.text for member in members if isinstance(member, syntax.TimerMember))
+    stops = (
+        f"stop {item.name}" if item.index is None else f"for {key} in {item.index}: stop {item.name}[{key}]"
+        for item in members
+        if isinstance(item, syntax.TimerMember)
+    )
+    return list(dict.fromkeys(stops))
 
 
 def find_initial_values(items: tuple[syntax.Item, ...], kind: str, names: set[str]) -> dict[str, str]:

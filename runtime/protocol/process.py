@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
 from oneleader.runtime.protocol.scope import PackageScope
@@ -250,6 +250,18 @@ class Process[StateT, MessageT]:
     """The timers of a `timed` spec on whose durations its properties may depend."""
     scope: PackageScope | None = None
     """The clusters in which it may run. None if it was generated for a simulation or a test, and not for deployment."""
+    indexed_timers: Mapping[str, str] = field(default_factory=dict)
+    """The timers that have one element for each process of a type, with that type."""
+
+    def expand_timers(self, everyone: Everyone) -> Process[StateT, MessageT]:
+        """Return the process with a timer for each element of an indexed timer, such as `session[0]`."""
+        timers = {name: timer for name, timer in self.timers.items() if name not in self.indexed_timers}
+        others = self.other_timers
+        for name, kind in self.indexed_timers.items():
+            elements = {f"{name}[{number}]": self.timers[name] for number in sorted(everyone[kind])}
+            timers |= elements
+            others += tuple(elements) * (name in others)
+        return replace(self, timers=timers, other_timers=others, indexed_timers={}) if self.indexed_timers else self
 
     @property
     def spec(self) -> tuple[str, ...]:

@@ -55,7 +55,7 @@ class Replica:
     """A running process, which holds the protocol state and applies the effects of each step."""
 
     def __init__(self, process: Process[Any, Any], me: int, everyone: Everyone, world: World) -> None:
-        self.process = process
+        self.process = process = process.expand_timers(everyone)
         self.me = me
         self.everyone = everyone
         self.counts = Counts()

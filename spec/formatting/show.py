@@ -81,6 +81,8 @@ def _show_bare(expression: ir.Expression, last: bool) -> tuple[str, int]:
             return "self", POSTFIX
         case ir.Read():
             return _qualify(expression.process, expression.variable), POSTFIX
+        case ir.Entry(ir.Read(process, arms=str(timer)), key):
+            return _qualify(process, f"armed({timer}[{show(key)}])"), POSTFIX
         case ir.Entry():
             return f"{_show_operand(expression.map, POSTFIX, False)}[{show(expression.key)}]", POSTFIX
         case ir.Not(ir.Member() as member):
@@ -134,11 +136,11 @@ def _show_bare(expression: ir.Expression, last: bool) -> tuple[str, int]:
         case ir.Apply():
             return _show_call(expression), POSTFIX
         case ir.ElapsedTicks():
-            return _qualify(expression.process, f"elapsed({expression.timer})"), POSTFIX
+            return _qualify(expression.process, f"elapsed({_show_timer(expression)})"), POSTFIX
         case ir.IsPaused():
             return f"paused({show(expression.process)})", POSTFIX
         case ir.IsArmed():
-            return _qualify(expression.process, f"armed({expression.timer})"), POSTFIX
+            return _qualify(expression.process, f"armed({_show_timer(expression)})"), POSTFIX
         case ir.IsUp():
             return f"up({show(expression.process)})", POSTFIX
         case ir.Next():
@@ -209,6 +211,10 @@ def _show_binary(left: ir.Expression, operator: str, right: ir.Expression, level
 
 def _show_set(elements: tuple[ir.Expression, ...]) -> str:
     return "{" + ", ".join(show(element) for element in elements) + "}"
+
+
+def _show_timer(query: ir.IsArmed | ir.ElapsedTicks) -> str:
+    return query.timer if query.key is None else f"{query.timer}[{show(query.key)}]"
 
 
 def _qualify(process: ir.Expression, what: str) -> str:

@@ -194,6 +194,13 @@ def unparse_statement(tree: syntax.Statement) -> Document:
         case syntax.BroadcastStatement(message, arguments, _):
             return ("broadcast ", call(message, arguments))
         case syntax.TimerStatement(verb, timer, _):
+            if tree.key is not None:
+                return (
+                    f"{verb} {timer}[",
+                    unparse_expression(tree.key),
+                    "]",
+                    f" since {tree.since}" if tree.since else "",
+                )
             return f"{verb} {timer}" + (f" since {tree.since}" if tree.since is not None else "")
         case syntax.LetStatement(name, value, _):
             return (f"let {name} = ", _format_hanging(value))
@@ -234,7 +241,8 @@ def unparse_member(tree: syntax.Member) -> Document:
         case syntax.GivenMember(name, distinct, type_, _):
             return (f"given {name}: " + ("distinct " if distinct else ""), Indent(unparse_type(type_)))
         case syntax.TimerMember(name, low, high, _):
-            return f"timer {name}: {_format_duration(low)}" + (f" .. {_format_duration(high)}" if high else "")
+            index = "" if tree.index is None else f"map from {tree.index} to "
+            return f"timer {name}: {index}{_format_duration(low)}" + (f" .. {_format_duration(high)}" if high else "")
         case _:
             assert_never(tree)
 
@@ -359,7 +367,7 @@ def _format_handler(tree: syntax.HandlerItem) -> Document:
         case "start":
             begin = "on start"
         case "timeout":
-            begin = f"on timeout {tree.name}"
+            begin = f"on timeout {tree.name}" + (f"[{tree.sender}]" if tree.sender else "")
         case "message":
             begin = (f"on {tree.name}", parameter_list, f" from {tree.sender}")
         case "action":

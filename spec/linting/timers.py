@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from oneleader.spec import protocol as ir
 from oneleader.spec.diagnostics import Diagnostic
+from oneleader.spec.lowering.indexed_timers import find_reset_timers
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import find_nodes, walk_with_callees
 
@@ -24,7 +25,8 @@ def find_unreset_timers(protocol: Protocol) -> Iterator[Diagnostic]:
         sends_to_peers = any(
             isinstance(step, ir.Send | ir.Broadcast) and step.message in peer_messages for step in steps
         )
-        if sends_to_peers and not any(isinstance(step, ir.Reset | ir.Stop) for step in steps):
+        has_timers = any(isinstance(step, ir.Reset | ir.Stop) for step in steps)
+        if sends_to_peers and not has_timers and not find_reset_timers(protocol, handler.kind, handler.body):
             timer = handler.event.timer
             yield Diagnostic(
                 "W0612",
@@ -54,8 +56,14 @@ def check_timers(protocol: Protocol) -> Iterator[Diagnostic]:
     for kind in protocol.kinds:
         bodies = [body for body in protocol.routines if body.kind == kind.name]
         resets = [statement for body in bodies for statement in find_nodes(body.body, ir.Reset)]
-        reset, counted_from = {item.timer for item in resets}, {item.since for item in resets}
-        handled = {h.event.timer for h in bodies if isinstance(h, ir.Handler) and isinstance(h.event, ir.OnTimeout)}
+        reset, counted_from = find_reset_timers(protocol, kind.name, tuple(bodies)), {item.since for item in resets}
+        # An indexed timer without a written handler gets one at its declaration.
+        handled = {
+            handler.event.timer
+            for handler in bodies
+            if isinstance(handler, ir.Handler) and isinstance(handler.event, ir.OnTimeout)
+            if handler.span != kind.timer(handler.event.timer).span
+        }
         for timer in kind.timers:
             if timer.name not in reset:
                 yield Diagnostic(
@@ -63,7 +71,7 @@ def check_timers(protocol: Protocol) -> Iterator[Diagnostic]:
                     f"`{timer.name}` is never reset, so it can never fire",
                     timer.span,
                     "never armed",
-                    f"arm it with `reset {timer.name}`, for example in `on start`",
+                    f"arm it with `reset {timer.name}{'[p]' if timer.index else ''}`, for example in `on start`",
                 )
             elif timer.name not in handled and timer.name not in counted_from:
                 yield Diagnostic("W0603", f"the timer `{timer.name}` has no handler", timer.span, "no `on timeout`")

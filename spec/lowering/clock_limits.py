@@ -39,7 +39,8 @@ def refuse_what_stops_time(protocol: Protocol, clocks: ir.Clocks) -> None:
     Raises:
         UnsupportedTimingError: Such a handler exists.
     """
-    counted = {(clock.kind, clock.timer) for clock in clocks.timers}
+    # The choice of an indexed timer is never empty while one of its elements is due.
+    counted = {(clock.kind, clock.timer) for clock in clocks.timers if clock.index is None}
     for handler in protocol.handlers:
         has_message_deadline = isinstance(handler.event, ir.OnMessage) and clocks.delay is not None
         has_timer_deadline = isinstance(handler.event, ir.OnTimeout) and (handler.kind, handler.event.timer) in counted
@@ -97,8 +98,9 @@ def compute_clocks(protocol: Protocol, timing: ir.Timing, faults: tuple[ir.Fault
     timers = tuple(
         # A free timer has a counter only if another timer counts from it. It never has to fire, so its deadline is set
         # above the counter's cap.
-        ir.TimerClock(*place, name_clock_variable(place[1]), *limits.get(place, (0, top + 1)), top)
+        ir.TimerClock(*place, name_clock_variable(place[1]), *limits.get(place, (0, top + 1)), top, index)
         for place, top in tops.items()
+        for index in [protocol.kind(place[0]).timer(place[1]).index]
     )
     limit = None if timing.pause is None else _ceil_divide(timing.pause, timing.tick)
     pauses = tuple(
@@ -198,17 +200,17 @@ def _find_counter_uses(protocol: Protocol, faults: tuple[ir.Fault, ...]) -> dict
                 _, ir.Constant(int(number)), ir.ElapsedTicks() as count
             ):
                 record(count, number)
-                pending.append(count.process)
+                pending += [count.process, count.key]
             case ir.Compare(
                 _,
                 ir.ElapsedTicks() as count,
                 ir.Arithmetic(ir.Operator.MINUS, ir.Constant(0), ir.Constant(int(number))),
             ):
                 record(count, -number)  # `elapsed(timer) == -1` tests that the timer is not armed.
-                pending.append(count.process)
+                pending += [count.process, count.key]
             case ir.ElapsedTicks() as count:
                 record(count, None)
-                pending.append(count.process)
+                pending += [count.process, count.key]
             case ir.Apply(name) as applied:
                 pending += [applied.process, applied.arguments]
                 if name in definitions:  # Visit each definition only once.

@@ -1,7 +1,8 @@
 """Translate a `timed` protocol into one with explicit discrete clocks.
 
 The clocks become ordinary protocol state, so back ends handle time like any other variable:
-    - Each timer gets a variable that counts the ticks since its reset, or is -1 while it is not armed.
+    - Each timer gets a variable that counts the ticks since its reset, or is -1 while it is not armed. For an indexed
+      timer it is a map, and the handler chooses only among the elements that have run long enough.
     - Each process that can be paused gets a flag and, if pauses are bounded, a counter for their length.
     - If delays are bounded, each message gets an extra argument, its age.
 
@@ -38,9 +39,11 @@ from oneleader.spec.lowering.clock_limits import (
     name_clock_variable,
     refuse_what_stops_time,
 )
+from oneleader.spec.lowering.indexed_timers import name_armed_variable
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.source import Span
 from oneleader.spec.traversal import transform_tree
-from oneleader.spec.types import BOOL, IntType, ProcessType
+from oneleader.spec.types import BOOL, IntType, MapType, ProcessType, Type
 
 AGE = "age"
 MAX_NAMES = 1_000_000
@@ -52,15 +55,24 @@ def hidden_variables(kind: ir.ProcessKind) -> tuple[str, ...]:
     return (*(name_clock_variable(timer.name) for timer in kind.timers), PAUSED, LASTED)
 
 
+def list_unwritten_variables(protocol: Protocol, kind: ir.ProcessKind) -> tuple[str, ...]:
+    """Return the variables that stand for timers and pauses, which are not shown as variables."""
+    maps = tuple(variable.name for variable in kind.variables if variable.arms is not None)
+    return maps if protocol.clocks is None else (*maps, *hidden_variables(kind))
+
+
 def restore_time_syntax(text: str, protocol: Protocol) -> str:
     """Rewrite the clock variables in `text` in spec syntax, such as `elapsed(lease)` and `paused(client1)`.
 
     Textual replacement is safe because a spec cannot declare variables with these names.
     """
+    element = r"(\[(?:[^][]|\[[^][]*\])*\])?"
+    for timer in {timer.name for kind in protocol.kinds for timer in kind.timers if timer.index is not None}:
+        text = re.sub(rf"\b{name_armed_variable(timer)}\b{element}", rf"armed({timer}\1)", text)
     if protocol.clocks is None:
         return text
     for clock in protocol.clocks.timers:
-        text = re.sub(rf"\b{clock.variable}\b", f"elapsed({clock.timer})", text)
+        text = re.sub(rf"\b{clock.variable}\b{element}", rf"elapsed({clock.timer}\1)", text)
     return re.sub(rf"\b(\w+)\.{PAUSED}\b", r"paused(\1)", text) if protocol.clocks.pauses else text
 
 
@@ -120,6 +132,20 @@ def without_time(protocol: Protocol) -> Protocol:
     return replace(protocol, timing=None, properties=(), handlers=handlers, procedures=procedures)
 
 
+def freeze_clocks(protocol: Protocol) -> Protocol:
+    """Return a protocol that keeps the clock variables, but in which no time passes and any armed timer can fire."""
+    clocks = protocol.clocks
+    assert clocks is not None
+
+    def release(handler: ir.Handler) -> ir.Handler:
+        clock = clocks.timer(handler.kind, handler.event.timer) if isinstance(handler.event, ir.OnTimeout) else None
+        if clock is None or clock.index is None:
+            return handler
+        return replace(handler, body=(_choose_armed(handler.body[0]), *handler.body[1:]))
+
+    return replace(protocol, handlers=tuple(map(release, protocol.handlers)), clocks=None, timing=None, written=None)
+
+
 def _drop_since(part: Any) -> Any:
     return replace(part, since=None) if isinstance(part, ir.Reset) else part
 
@@ -128,17 +154,10 @@ def _drop_since(part: Any) -> Any:
 
 
 def _add_clock_variables(kind: ir.ProcessKind, clocks: ir.Clocks) -> ir.ProcessKind:
-    largest = {(clock.kind, clock.timer): clock.top for clock in clocks.timers}
     counts = tuple(
-        ir.Variable(
-            name_clock_variable(timer.name),
-            IntType(NOT_ARMED, largest[kind.name, timer.name]),
-            NOT_ARMED,
-            False,
-            timer.span,
-        )
+        ir.Variable(clock.variable, _get_counter_type(clock), NOT_ARMED, False, timer.span)
         for timer in kind.timers
-        if (kind.name, timer.name) in largest
+        if (clock := clocks.timer(kind.name, timer.name)) is not None
     )
     pause = clocks.pause(kind.name)
     paused: tuple[ir.Variable, ...] = ()
@@ -154,6 +173,33 @@ def _add_clock_variables(kind: ir.ProcessKind, clocks: ir.Clocks) -> ir.ProcessK
     return replace(kind, variables=(*kind.variables, *counts, *paused))
 
 
+def _get_counter_type(clock: ir.TimerClock) -> Type:
+    count = IntType(NOT_ARMED, clock.top)
+    return count if clock.index is None else MapType(ProcessType(clock.index), count)
+
+
+def _read_counter(clock: ir.TimerClock, process: ir.Expression, key: ir.Expression | None, span: Span) -> ir.Expression:
+    counter = ir.Read(process, clock.variable, _get_counter_type(clock), span)
+    return counter if key is None else ir.Entry(counter, key, IntType(NOT_ARMED, clock.top), span)
+
+
+def _choose_expired(clock: ir.TimerClock, choice: ir.Statement) -> ir.Choose:
+    """Restrict the choice of an indexed timer to the elements that have run for the shortest duration."""
+    assert isinstance(choice, ir.Choose) and isinstance(choice.domain, ir.Comprehension)
+    armed = choice.domain
+    count = _read_counter(clock, ir.Self(ProcessType(clock.kind), choice.span), armed.variable, choice.span)
+    has_expired = ir.Compare(ir.Comparison.GREATER_EQUAL, count, ir.Constant(clock.shortest, count.type), choice.span)
+    condition = ir.Logical(ir.Connective.AND, armed.condition, has_expired, choice.span)
+    return replace(choice, domain=replace(armed, condition=condition))
+
+
+def _choose_armed(choice: ir.Statement) -> ir.Choose:
+    """Undo `_choose_expired`."""
+    assert isinstance(choice, ir.Choose) and isinstance(choice.domain, ir.Comprehension)
+    assert isinstance(choice.domain.condition, ir.Logical)
+    return replace(choice, domain=replace(choice.domain, condition=choice.domain.condition.left))
+
+
 def _add_age_parameter(message: ir.Message, clocks: ir.Clocks) -> ir.Message:
     if clocks.delay is None:
         return message
@@ -166,7 +212,8 @@ class _Rewriting:
     def __init__(self, protocol: Protocol, clocks: ir.Clocks) -> None:
         self.protocol = protocol
         self.clocks = clocks
-        self.largest = {(clock.kind, clock.timer): clock.top for clock in clocks.timers}
+        self.largest = {(clock.kind, clock.timer): clock.top for clock in clocks.timers if clock.index is None}
+        self.indexed = {(clock.kind, name_armed_variable(clock.timer)): clock for clock in clocks.timers if clock.index}
         self.identity = MAX_NAMES
 
     def handlers(self) -> Iterator[ir.Handler]:
@@ -178,6 +225,8 @@ class _Rewriting:
             match event:
                 case ir.OnTimeout(timer) if (handler.kind, timer) in self.largest:
                     body = (self._assign_counter(handler.kind, timer, None), *body)
+                case ir.OnTimeout(timer) if clock := self.indexed.get((handler.kind, name_armed_variable(timer))):
+                    body = (_choose_expired(clock, body[0]), *body[1:])
                 case ir.OnMessage() if self.clocks.delay is not None:
                     event = replace(event, parameters=(*event.parameters, self._new_age_local()))
                 case ir.OnStart() | ir.OnTimeout() | ir.OnMessage() | ir.OnInput() | ir.OnAction():
@@ -208,6 +257,9 @@ class _Rewriting:
                     yield from self._rewrite_reset_since(kind, timer, since, span)
             case ir.Stop(timer):
                 yield self._assign_counter(kind, timer, None)
+            case ir.Assign(variable, key, ir.Constant(is_armed), span) if clock := self.indexed.get((kind, variable)):
+                count = ir.Constant(0 if is_armed else NOT_ARMED, IntType(NOT_ARMED, clock.top))
+                yield ir.Assign(clock.variable, key, count, span)
             case ir.Send() | ir.Broadcast() if self.clocks.delay is not None:
                 zero_age = ir.Constant(0, IntType(0, self.clocks.delay), statement.span)
                 yield replace(statement, arguments=(*self.rewrite(statement.arguments), zero_age))
@@ -278,8 +330,9 @@ class _Rewriting:
                         raise UnsupportedTimingError(
                             Diagnostic("E0509", problem, span, "the age of a free timer is not tracked")
                         )
-                    type_ = IntType(NOT_ARMED, self.largest[kind, timer])
-                    return ir.Read(process, name_clock_variable(timer), type_, span)
+                    clock = self.clocks.timer(kind, timer)
+                    assert clock is not None
+                    return _read_counter(clock, process, node.key, span)
                 case ir.IsPaused(process, span):
                     kind = process.type.kind  # type: ignore[union-attr]
                     pause = self.clocks.pause(kind)

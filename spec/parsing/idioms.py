@@ -215,6 +215,7 @@ LINES: Idioms = (
         r"timer (\w+): ([\d.]+) ?(m?s|min) ?(?:[-,\u2013\u2014]|to|\.\.\.) ?([\d.]+) ?(m?s|min)",
         r"timer \1: \2 \3 .. \4 \5",
     ),
+    (r"timer (\w+) ?[\[(](?:\w+: ?)?(\w+)[\])]: (.+)", r"timer \1: map from \2 to \3"),
     (r"timer (\w+): (\d+) ?\* ?time\.Millisecond", r"timer \1: \2 ms"),
     (r"timer (\w+): (\d+) ?\* ?time\.Second", r"timer \1: \2 s"),
     (r"(timer \w+): (\d+) ?(?:-|\.\.) ?(\d+) ?(s|min)", r"\1: \2 \4 .. \3 \4"),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 from lark import Token
@@ -63,7 +64,18 @@ LIST_RULES: dict[str, type] = {
     "set_literal": syntax.SetLiteral,
 }
 """The rules whose children form the only field of a node."""
-CLAUSE_RULES = ("at", "guard", "endpoint_from", "endpoint_to", "until", "elected_by", "within", "body", "fault_of")
+CLAUSE_RULES = (
+    "at",
+    "guard",
+    "endpoint_from",
+    "endpoint_to",
+    "until",
+    "elected_by",
+    "within",
+    "body",
+    "fault_of",
+    "element",
+)
 """The rules that become a `Part` with their only child."""
 TRANSPARENT_RULES = ("start", "description", "number")
 """The rules that stand for their only child."""
@@ -188,8 +200,9 @@ class Builder(Transformer_NonRecursive[Token, Any]):
         return syntax.GivenMember(name, distinct, children[-1], self._span(meta))
 
     def timer(self, meta: Meta, children: list[Any]) -> syntax.TimerMember:
-        high = children[2] if len(children) > 2 else None
-        return syntax.TimerMember(children[0], children[1], high, self._span(meta))
+        name, *index = (child for child in children if isinstance(child, Word))
+        low, *high = (child for child in children if isinstance(child, syntax.Duration))
+        return syntax.TimerMember(name, low, next(iter(high), None), self._span(meta), next(iter(index), None))
 
     def duration(self, meta: Meta, children: list[Any]) -> syntax.Duration:
         return syntax.Duration(_read_setting(children[0]), children[1], self._span(meta))
@@ -214,6 +227,8 @@ class Builder(Transformer_NonRecursive[Token, Any]):
             child.content.span for child in children if isinstance(child, Part) and child.rule == "at"
         ]
         ends += [guard.span] if guard else []
+        if event == "timeout" and len(words) > 1:
+            ends.append(replace(words[1].span, end_column=words[1].span.end_column + len("]")))
         last = max(ends, key=lambda s: (s.end_line, s.end_column), default=Span(*(span.line, span.column) * 2))
         head = Span(span.line, span.column, last.end_line, last.end_column)
         if not ends:
@@ -412,11 +427,13 @@ class Builder(Transformer_NonRecursive[Token, Any]):
         return syntax.WhileStatement(children[0], children[1].content, self._span(meta))
 
     def reset(self, meta: Meta, children: list[Any]) -> syntax.TimerStatement:
-        since = children[1] if len(children) > 1 else None
-        return syntax.TimerStatement("reset", children[0], self._span(meta), since)
+        since = next((child for child in children[1:] if isinstance(child, Word)), None)
+        return syntax.TimerStatement(
+            "reset", children[0], self._span(meta), since, _find_part(children, "element", None)
+        )
 
     def stop(self, meta: Meta, children: list[Any]) -> syntax.TimerStatement:
-        return syntax.TimerStatement("stop", children[0], self._span(meta))
+        return syntax.TimerStatement("stop", children[0], self._span(meta), key=_find_part(children, "element", None))
 
     def choose(self, meta: Meta, children: list[Any]) -> syntax.ChooseStatement:
         return syntax.ChooseStatement(children[1], children[-1], self._span(meta))

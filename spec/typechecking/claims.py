@@ -24,6 +24,7 @@ from oneleader.spec.typechecking.narrowing import find_narrowed_options, reject_
 from oneleader.spec.typechecking.order import encode_pair
 from oneleader.spec.typechecking.requirements import Requirement, derive_requirement
 from oneleader.spec.typechecking.settings import resolve_fault
+from oneleader.spec.typechecking.timers import require_single_timer
 from oneleader.spec.typechecking.type_rules import expect_order, is_natural
 from oneleader.spec.types import NatType, OptionType, ProcessType, SetType, is_number
 
@@ -74,16 +75,8 @@ def check_leader(item: syntax.LeaderItem, names: Names) -> tuple[ir.Leader, tupl
         message, timer = item.confirmed_by
         if message.text not in names.messages:
             raise names.report_undeclared("E0404", "message", message, names.messages)
-        timers = [t.name for t in names.kinds[kind].timers]
-        if timer.text not in timers:
-            raise names.report_undeclared("E0214", "timer", timer, timers, kind)
-        confirmed = ir.Confirmation(message.text, timer.text, message.span)
-    until = None
-    if item.until is not None:
-        timers = [t.name for t in names.kinds[kind].timers]
-        if item.until.text not in timers:
-            raise names.report_undeclared("E0214", "timer", item.until, timers, kind)
-        until = item.until.text
+        confirmed = ir.Confirmation(message.text, require_single_timer(timer, kind, "within", names), message.span)
+    until = None if item.until is None else require_single_timer(item.until, kind, "until", names)
     requirement = derive_requirement(item.condition, context, names) & as_leader.when(condition)
     # A process that is down is no leader, whatever its variables are.
     requirement = requirement.when(ir.IsUp(ir.Self(ProcessType(kind), item.span), item.span))

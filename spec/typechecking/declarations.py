@@ -8,6 +8,7 @@ from dataclasses import replace
 from oneleader.spec import syntax
 from oneleader.spec.analysis.founders import FOUNDERS
 from oneleader.spec.compound import SIZE, CompoundType, Shape, part_name
+from oneleader.spec.lowering.indexed_timers import name_armed_variable
 from oneleader.spec.protocol import GivenConstraint, Local, Part, ProcessKind, Timer, Variable
 from oneleader.spec.source import Span
 from oneleader.spec.typechecking.names import (
@@ -46,7 +47,10 @@ def collect_kind(item: syntax.ProcessItem, names: Names) -> None:
                         member.span,
                         "expected the shorter duration first",
                     )
-                timers.append(Timer(member.name.text, low, high, member.name.span))
+                index = None if member.index is None else names.resolve_kind(member.index)
+                if index is not None:
+                    _reserve_name(syntax.Word(name_armed_variable(member.name.text), member.name.span), taken, names)
+                timers.append(Timer(member.name.text, low, high, member.name.span, index))
                 continue
             if isinstance(member, syntax.GivenMember):
                 variables.append(_check_constant(member, names))

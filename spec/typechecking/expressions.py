@@ -36,6 +36,7 @@ from oneleader.spec.typechecking.narrowing import (
     unwrap_option,
 )
 from oneleader.spec.typechecking.order import compare_processes, compare_token_with_pair, process_in
+from oneleader.spec.typechecking.timers import check_index
 from oneleader.spec.typechecking.type_rules import (
     count,
     expect_numbers,
@@ -451,16 +452,20 @@ def _check_timer_query(
     _require_property(name, span, context, names)
     count(arguments, 1, span, name, names)
     kind = names.kinds[process.type.kind]  # type: ignore[union-attr]
-    written = arguments[0]
+    written, key = arguments[0], None
+    if isinstance(written, syntax.IndexOf):
+        key, written = written.key, written.object
     if not isinstance(written, syntax.NameOf):
         raise names.report("E0214", "this is not a timer", written.span, "expected a timer's name")
     timer = written.word
     if all(declared.name != timer.text for declared in kind.timers):
         raise names.report_undeclared("E0214", "timer", timer, [declared.name for declared in kind.timers])
+    index = check_index(kind.timer(timer.text), timer, f"{name}({{}})", names, has_index=key is not None)
+    element = None if index is None or key is None else check_value(key, index, context, names)
     if name == "armed":
-        return ir.IsArmed(process, timer.text, span)
+        return ir.IsArmed(process, timer.text, span, key=element)
     _require_timed(name, span, names)
-    return ir.ElapsedTicks(process, timer.text, types.IntType(-1, MAX_TIMER_TICKS), span)
+    return ir.ElapsedTicks(process, timer.text, types.IntType(-1, MAX_TIMER_TICKS), span, element)
 
 
 def _require_timed(name: str, span: Span, names: Names) -> None:

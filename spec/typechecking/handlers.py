@@ -20,6 +20,7 @@ from oneleader.spec.typechecking.names import (
 from oneleader.spec.typechecking.narrowing import find_narrowed_options
 from oneleader.spec.typechecking.requirements import NOTHING, derive_requirement
 from oneleader.spec.typechecking.statements import check_block
+from oneleader.spec.typechecking.timers import check_index, resolve_timer
 from oneleader.spec.types import MapType, ProcessType, SetType
 
 
@@ -59,6 +60,9 @@ def check_handler(item: syntax.HandlerItem, names: Names) -> tuple[ir.Handler, .
     handler = ir.Handler(kind, event, guard, body.statements, point, item.head)
     if isinstance(event, ir.OnStart):
         _reject_choose(body.statements, names, "`on start` cannot use `choose`; use an `action` that runs once")
+    if isinstance(event, ir.OnTimeout) and event.index is not None and handler.choices:
+        problem, hint = "the handler of an indexed timer cannot use `choose`", "make the choice in an `action`"
+        raise names.report("E0218", problem, handler.choices[0].span, "not allowed here", hint)
     choice_count = len(handler.choices)
     if any(not isinstance(statement, ir.Choose) for statement in body.statements[:choice_count]):
         choice_count = 0
@@ -150,7 +154,7 @@ def _check_event(item: syntax.HandlerItem, names: Names) -> _CheckedEvent:
                     "",
                     f"add `at {owners[0]}`",
                 )
-            return _CheckedEvent(owners[0], ir.OnTimeout(item.name.text), Context(owners[0], {}))
+            return _check_timeout_event(item, item.name, owners[0], names)
         case "message":
             assert item.name is not None and item.sender is not None
             if item.name.text in names.broken:
@@ -165,6 +169,15 @@ def _check_event(item: syntax.HandlerItem, names: Names) -> _CheckedEvent:
         case _:
             assert item.name is not None
             return _check_input_event(item, item.name, names)
+
+
+def _check_timeout_event(item: syntax.HandlerItem, name: syntax.Word, kind: str, names: Names) -> _CheckedEvent:
+    context, timer = Context(kind, {}), resolve_timer(name, kind, names)
+    type_ = check_index(timer, name, "on timeout {}", names, has_index=item.sender is not None)
+    if type_ is None or item.sender is None:
+        return _CheckedEvent(kind, ir.OnTimeout(name.text), context)
+    index = bind(item.sender, type_, context, names)
+    return _CheckedEvent(kind, ir.OnTimeout(name.text, index), context.with_local(index))
 
 
 def _check_message_event(

@@ -106,7 +106,8 @@ class _Inference:
         others: set[int] = set()
         for node in walk_nodes(declaration):
             if isinstance(node, syntax.FieldOf) and node.name.text in _TIMER_QUERIES:
-                others.update(map(id, node.arguments or ()))
+                timers = (item.object if isinstance(item, syntax.IndexOf) else item for item in node.arguments or ())
+                others.update(map(id, timers))
             elif id(node) not in others and (word := _get_used_name(node)) is not None:
                 used.add(word.text)
         bound = {word.text for node in walk_nodes(declaration) for word in _list_bound_names(node)}

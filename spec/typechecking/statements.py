@@ -8,13 +8,20 @@ from typing import assert_never
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
 from oneleader.spec.immutable import immutable
+from oneleader.spec.lowering.indexed_timers import set_element
 from oneleader.spec.lowering.ranges import widen_to_fit
 from oneleader.spec.source import Span
 from oneleader.spec.traversal import iter_subexpressions, list_operands, list_statements
 from oneleader.spec.typechecking.assignments import check_assignment
 from oneleader.spec.typechecking.declarations import bind_all, resolve_shapes
 from oneleader.spec.typechecking.definitions import walk_with_definitions
-from oneleader.spec.typechecking.expressions import check_condition, check_expression, check_set, check_values
+from oneleader.spec.typechecking.expressions import (
+    check_condition,
+    check_expression,
+    check_set,
+    check_value,
+    check_values,
+)
 from oneleader.spec.typechecking.flatten import infer_shape
 from oneleader.spec.typechecking.names import AlreadyReportedError, Context, Names, bind
 from oneleader.spec.typechecking.narrowing import find_narrowed_options, keep_unchanged_options, reject_unbound_options
@@ -25,6 +32,7 @@ from oneleader.spec.typechecking.requirements import (
     derive_for_send,
     derive_requirement,
 )
+from oneleader.spec.typechecking.timers import check_index, require_single_timer, resolve_timer
 from oneleader.spec.typechecking.type_rules import count
 from oneleader.spec.types import OptionType, ProcessType, SetType
 
@@ -103,7 +111,9 @@ def _derive_for_statement(tree: syntax.Statement, last: ir.Statement, context: C
             return derive_requirement(operand, context, names)
         case syntax.ChooseStatement():
             return NOTHING  # No assertion may precede a choice, so the handler takes care of it.
-        case syntax.TimerStatement() | syntax.PassStatement() | syntax.UnreachableStatement() | syntax.WaitStatement():
+        case syntax.TimerStatement(key=key):
+            return derive_for_all([] if key is None else [key], context, names)
+        case syntax.PassStatement() | syntax.UnreachableStatement() | syntax.WaitStatement():
             return NOTHING
         case syntax.WhileStatement():
             raise AlreadyReportedError()
@@ -149,13 +159,8 @@ def _check_statement(tree: syntax.Statement, context: Context, names: Names) -> 
         case syntax.BroadcastStatement(word, arguments, _):
             message = _resolve_sent_message(word, context, names)
             return ir.Broadcast(message.name, _check_message_arguments(message, arguments, span, context, names), span)
-        case syntax.TimerStatement(verb, timer, _):
-            timers = [t.name for t in names.kinds[context.kind].timers]
-            if timer.text not in timers:
-                raise names.report_undeclared("E0214", "timer", timer, timers, context.kind)
-            if verb == "stop":
-                return ir.Stop(timer.text, span)
-            return ir.Reset(timer.text, span, _check_since(tree, timers, context.kind, names))
+        case syntax.TimerStatement():
+            return _check_timer_statement(tree, context, names)
         case syntax.LetStatement(word, value, _):
             initializer = check_expression(value, context, names)
             return ir.Let(bind(word, initializer.type, context, names), initializer, span)
@@ -187,12 +192,23 @@ def _check_statement(tree: syntax.Statement, context: Context, names: Names) -> 
             assert_never(tree)
 
 
-def _check_since(tree: syntax.TimerStatement, timers: list[str], kind: str, names: Names) -> str | None:
+def _check_timer_statement(tree: syntax.TimerStatement, context: Context, names: Names) -> ir.Statement:
+    assert context.kind is not None
+    timer = resolve_timer(tree.timer, context.kind, names)
+    index = check_index(timer, tree.timer, f"{tree.verb} {{}}", names, has_index=tree.key is not None)
+    since = _check_since(tree, context.kind, names)
+    if index is not None and tree.key is not None:
+        key = check_value(tree.key, index, context, names)
+        return set_element(timer.name, key, tree.span, is_armed=tree.verb == "reset")
+    return ir.Stop(timer.name, tree.span) if tree.verb == "stop" else ir.Reset(timer.name, tree.span, since)
+
+
+def _check_since(tree: syntax.TimerStatement, kind: str, names: Names) -> str | None:
     word = tree.since
     if word is None:
         return None
-    if word.text not in timers:
-        raise names.report_undeclared("E0214", "timer", word, timers, kind)
+    for timer in (tree.timer, word):
+        require_single_timer(timer, kind, "since", names)
     if word.text == tree.timer.text:
         raise names.report("E0216", f"the timer `{word}` cannot count from itself", word.span, "expected another timer")
     if not names.timed:

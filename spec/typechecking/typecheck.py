@@ -24,6 +24,7 @@ from oneleader.spec.linting.lint import check_structure, find_warnings
 from oneleader.spec.linting.timers import find_unreset_timers
 from oneleader.spec.lowering.clock_limits import UnsupportedTimingError
 from oneleader.spec.lowering.clocks import AGE, hidden_variables, with_clocks
+from oneleader.spec.lowering.indexed_timers import lower_indexed_timers
 from oneleader.spec.parsing.invisible_chars import find_code_hidden_in_comments
 from oneleader.spec.parsing.parser import parse, read_spec_text
 from oneleader.spec.protocol import Protocol
@@ -147,6 +148,7 @@ def check_file(file: syntax.File) -> tuple[Protocol, tuple[Diagnostic, ...]]:
     if not names.problems:
         protocol = require_exclusion(protocol, names.create_local)
         names.problems.extend(check_structure(protocol))
+        protocol = lower_indexed_timers(protocol, names.create_local)
         names.problems.extend(_check_timed_spec(protocol))
     if not names.problems:
         names.problems.extend(check_size_limits(protocol))

@@ -40,6 +40,7 @@ REFUSALS = (
     ("bmc tla murphi lean", "`bmc`", "the exports also refuse an `assume`", "`assume "),
     ("lean", "Lean export", "a `quorum` that reads the constants of other processes", "`quorum` that reads `given`"),
     ("tla murphi lean", "The exports", "`wait` and `choose`", "message that waits|nondeterministic choice"),
+    ("tla murphi lean", "the exports", "Indexed timers", "an indexed timer"),
     ("tla", "TLA+", "`founders` together with `ordered`", "= founders` cannot"),
     (
         "murphi lean",

@@ -19,6 +19,7 @@ from oneleader.spec.traversal import walk_nodes, walk_with_callees
 
 NOT_IN_SPECS = {
     *("Clocks", "Clocks.delay", "TimerClock", "PauseClock", "PauseClock.lasted", "PauseClock.longest"),
+    *("TimerClock.index", "IsArmed.key"),
     *("Protocol.clocks", "Timing.timers", "syntax.WhileStatement", *map(str, ir.Notation)),
 }
 """What only a later stage, a command-line option or an invalid spec contains."""

@@ -7,6 +7,7 @@ from functools import cache
 import pytest
 
 from oneleader import api
+from oneleader.spec.lowering.indexed_timers import find_reset_timers
 from tests.paths import ROOT
 from tests.properties.agreement import COMPARISONS, LIMITS_SECONDS, REFUSALS, REFUSED, UNDECIDED
 from tests.properties.cases import Case, iter_cases
@@ -23,6 +24,8 @@ SELECTED_CASES = {
 }
 """The expensive commands instead get these cases of each seed, which are so small that all must be decided."""
 REAL_INPUT_SEED = 1038
+INDEXED_TIMER_SEEDS = (1003, 1036)
+"""An untimed and a timed spec."""
 MIN_VERDICTS = 3
 TOOLS = ("tlc", "rumur")
 
@@ -70,6 +73,15 @@ def test_command_agrees_with_reference_on_nat_and_set_inputs(command):
     case = list_cases(REAL_INPUT_SEED)[-1]
     assert case.models[0].caps.inputs
     assert COMPARISONS[command](case) != REFUSED
+
+
+@pytest.mark.parametrize("seed", INDEXED_TIMER_SEEDS)
+@pytest.mark.parametrize("command", [name for name in COMPARISONS if name not in TOOLS])
+def test_command_agrees_with_reference_on_indexed_timers(command, seed):
+    specs = (
+        case for case in list_cases(seed) if "watch" in find_reset_timers(case.protocol, "node", case.protocol.routines)
+    )
+    compare(command, seed, next(specs))
 
 
 @pytest.mark.parametrize(

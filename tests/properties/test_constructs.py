@@ -12,7 +12,7 @@ pytestmark = pytest.mark.slow
 SAMPLE_SIZE = 600
 TIME = {
     *("syntax.TimedItem", "syntax.ClockPart", "Protocol.timing", "ElapsedTicks", "IsPaused", "Reset.since"),
-    *(name for name in list_constructs() if name.startswith("Timing")),
+    *(name for name in list_constructs() if name.startswith(("Timing", "ElapsedTicks"))),
 }
 ILLEGAL = (
     (TIME, {"syntax.RefinesItem", "syntax.MappingPart", "Protocol.refines", "Refines", "MappingEntry"}),

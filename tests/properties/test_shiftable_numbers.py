@@ -163,12 +163,12 @@ def natively_the_same(of: Model, wanted: frozenset[str]) -> int:
             expected = set[tuple[int, Action]]()
             for one in list_successors(of, explorer.decode(built.words(number))):
                 if one.beyond is not None:
-                    expected.add((BEYOND, action_of(one.step)))
+                    expected.add((BEYOND, action_of(of, one.step)))
                 elif one.state is not None:
                     target = built.find(built.canonicalise(explorer.encode(one.state)))
                     assert target is not None
                     # A step that shifts the whole state, or whose messages have no effect, returns to that state.
-                    expected |= {(target, action_of(one.step))} if target != number else set()
+                    expected |= {(target, action_of(of, one.step))} if target != number else set()
             assert led[number] == expected
         return len(built)
 

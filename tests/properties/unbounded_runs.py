@@ -182,8 +182,8 @@ def refute_leads_to(checked, claim, runs):
     def expand(state, is_lasting):
         """Return the possible steps, the enabled actions, and the timeouts that are due although they must wait."""
         steps = runs.expand(model, state, excluded, waiting)
-        due = {action_of(step) for step, _ in runs.expand(model, state, excluded)} if waiting else set()
-        enabled, due = {action_of(step) for step, _ in steps}, {a for a in due if is_timeout_of(independent, a)}
+        due = {action_of(model, step) for step, _ in runs.expand(model, state, excluded)} if waiting else set()
+        enabled, due = {action_of(model, step) for step, _ in steps}, {a for a in due if is_timeout_of(independent, a)}
         if is_lasting:
             steps = [(step, drop_undeliverable(model, after)) for step, after in steps if step.kind not in RETURNS]
         return steps, enabled, due | enabled

@@ -28,7 +28,9 @@ NODES = SetType(NODE)
 MAX_MODELS = 24
 """The most initial states that a spec's check may have. Each costs a search."""
 FIRST_REAL_INPUT_SEED = 1000
-"""From here on, even seeds add outputs and an input of a `nat` or a set. Lower seeds have recorded results."""
+"""From here on, even seeds add outputs and an input of a `nat` or a set, and most seeds add an indexed timer.
+
+Lower seeds have recorded results."""
 CONSTANTS = {
     "is_witness": (BOOL, "true"),
     "zone": (EnumType(("east", "west")), "east"),
@@ -58,6 +60,8 @@ MARKS = ("mark0", "mark1")
 
 class WholeWriter(Writer):
     """Writes one spec, in which each optional construct has a chance of `density` percent."""
+
+    has_indexed_timer = False
 
     def __init__(self, choose: Tape, density: int, *, timed: bool) -> None:
         self.choose, self.density = choose, density
@@ -174,6 +178,8 @@ class WholeWriter(Writer):
         for name in self.constants:
             is_distinct = self.sizes[0] <= 2 and self.choose.chance(35)
             added.append(f"given {name}: {'distinct ' if is_distinct else ''}{CONSTANTS[name][0]}")
+        if self.has_indexed_timer:
+            added.append(f"timer watch: map from {self.kinds[-1]} to {self.choose.pick(['1 s', '1 s .. 2 s', '2 s'])}")
         return [head, *self.block(added), *members]
 
     # Handlers
@@ -220,7 +226,27 @@ class WholeWriter(Writer):
         for mark, condition in zip(MARKS, conditions, strict=True):
             form = pick([f" if {condition}: {mark} := true", f": {mark} := {condition}"])
             lines.append(f"action set_{mark}{at}{form}")
-        return lines + self._probe_cluster()
+        return lines + self._probe_cluster() + (self._use_indexed_timer() if self.has_indexed_timer else [])
+
+    def _use_indexed_timer(self) -> list[str]:
+        """Draw code that arms and stops the elements of `watch`, and up to two handlers for them."""
+        pick, kind, at = self.choose.pick, self.kinds[-1], self.at("node")
+        spot = Spot(self.around, "node")
+        inside = spot.binding("key", ProcessType(kind))
+        lines = [
+            pick(
+                [
+                    f"input arm(key: {kind}){at}: reset watch[key]",
+                    f"action arm{at}:\n    for key in {kind}: reset watch[key]",
+                ]
+            )
+        ]
+        if self.choose.chance(50):
+            lines.append(f"input disarm(key: {kind}){at} if {self._condition(inside, 0)}: stop watch[key]")
+        for guard in pick([[""], [f" if {self._condition(inside)}"], [f" if {self._condition(inside)}", ""]]):
+            first = pick([[], [], ["reset watch[key]"], [f"for other in {kind} - {{key}}: stop watch[other]"]])
+            lines += [f"on timeout watch[key]{guard}:", *self.block([*first, *self.body(inside, 1)])]
+        return lines
 
     def _probe_cluster(self) -> list[str]:
         """Draw actions that fail if a fact about the cluster is true, and others that fail if it is false.
@@ -281,6 +307,9 @@ class WholeWriter(Writer):
             f"stays lasts{at}{pick(['', ' with a quorum of node within 1 s'])}: {pick(MARKS)}",
             self._fairness(),
         ]
+        if self.has_indexed_timer:
+            query = "elapsed(watch[key]) <= 1" if self.timed and self.maybe() else "not armed(watch[key])"
+            optional.append(f"safety watched{at}: {pick(MARKS)} or exists key in {self.kinds[-1]}: {query}")
         optional += [f"writes{at} with token epoch"] if "epoch" in self.around.kinds["node"] else []
         lines += [f"refines drawn, mark0{at} = mark0"] if not self.timed and self.maybe() else []
         return lines + [line for line in optional if self.maybe()]
@@ -321,6 +350,7 @@ def draw_protocol(seed: int) -> Protocol:
     for _ in range(100):
         writer = WholeWriter(Tape(rng.randbytes(4 * Tape.LENGTH)), density, timed=timed)
         writer.has_real_input = seed >= FIRST_REAL_INPUT_SEED and seed % 2 == 0
+        writer.has_indexed_timer = seed >= FIRST_REAL_INPUT_SEED and seed % 3 != 0
         text = writer.write()
         if writer.has_real_input:
             text = text.replace("\n    durable ", "\n    durable output ")

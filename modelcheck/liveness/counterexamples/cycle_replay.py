@@ -78,9 +78,13 @@ class CycleChecker:
             return [successor for successor in list_successors(self.model, state) if successor.failure is None]
         successors = list(reference.iter_stable_steps(self.model, state, Phase.CALM))
         if self.fairness.apart and any(
-            action_of(successor.step).sort is ActionKind.DELIVER for successor in successors
+            action_of(self.model, successor.step).sort is ActionKind.DELIVER for successor in successors
         ):
-            return [successor for successor in successors if action_of(successor.step).sort is not ActionKind.TIMEOUT]
+            return [
+                successor
+                for successor in successors
+                if action_of(self.model, successor.step).sort is not ActionKind.TIMEOUT
+            ]
         return successors
 
     def list_waiting_timeouts(self, state: State) -> set[Action]:
@@ -90,7 +94,9 @@ class CycleChecker:
         may = self.list_possible_steps(state)
         every = reference.iter_stable_steps(self.model, state, Phase.CALM)
         waiting = {
-            action_of(successor.step) for successor in every if successor not in may and successor.state != state
+            action_of(self.model, successor.step)
+            for successor in every
+            if successor not in may and successor.state != state
         }
         timers = find_independent_timers(self.model.protocol)
         return {action for action in waiting if is_timeout_of(timers, action)}
@@ -117,7 +123,7 @@ class CycleChecker:
         )
 
     def get_fairness(self, successor: Successor) -> Strength | None:
-        return strength_of(self.model, self.fairness, action_of(successor.step))
+        return strength_of(self.model, self.fairness, action_of(self.model, successor.step))
 
     def is_unchanged_by_time(self, state: State) -> bool:
         """Return whether the passing of time alone leaves the state unchanged."""
@@ -284,7 +290,7 @@ class CycleChecker:
             fitting = (
                 successor
                 for successor in self.list_possible_steps(state)
-                if without_arguments(action_of(successor.step)) in added
+                if without_arguments(action_of(self.model, successor.step)) in added
                 and self.is_silent(state, successor)
                 and successor.step not in unheard
             )
@@ -331,7 +337,7 @@ class CycleChecker:
             early = [
                 successor
                 for successor in self.list_possible_steps(state)
-                if action_of(successor.step).sort is ActionKind.DELIVER
+                if action_of(self.model, successor.step).sort is ActionKind.DELIVER
             ]
             for successor in early:
                 if not self.is_silent(state, successor):
@@ -339,7 +345,7 @@ class CycleChecker:
                     raise InvalidCounterexampleError(
                         f"`{description}` happens before `{overtaken}`, which `timers apart` rules out"
                     )
-            raise _EarlyTimeoutError({without_arguments(action_of(successor.step)) for successor in early})
+            raise _EarlyTimeoutError({without_arguments(action_of(self.model, successor.step)) for successor in early})
         return fitting[0]
 
     # Fairness
@@ -354,14 +360,14 @@ class CycleChecker:
             place.taken.step.kind is StepKind.TICK or self.is_unchanged_by_time(place.state) for place in places
         ):
             raise InvalidCounterexampleError("no time passes in the cycle")
-        taken = {action_of(place.taken.step) for place in places}
+        taken = {action_of(self.model, place.taken.step) for place in places}
         where: dict[Action, list[tuple[int, Successor]]] = {}
         for number, place in enumerate(places):
             for successor in place.possible:
                 packet = successor.step.packet
                 if self.is_moving(packet) and (not self.model.network.is_growing_set or packet not in old):
                     continue  # a different message in each round, which eventually becomes stale
-                known = where.setdefault(action_of(successor.step), [])
+                known = where.setdefault(action_of(self.model, successor.step), [])
                 if not known or known[-1][0] != number:
                     known.append((number, successor))
         neglected = set()

@@ -144,7 +144,7 @@ class RunBuilder:
                 after = successor.state
                 if after is None or successor.beyond is not None:
                     continue
-                if action is not None and without_arguments(action_of(successor.step)) != named[action]:
+                if action is not None and without_arguments(action_of(prepared, successor.step)) != named[action]:
                     continue
                 lower = lower_epochs(self.compiled.model, self._normalize(after), epochs, offsets)
                 if lower is not None and self.states.canonicalise(explorer.encode(lower)) == words:

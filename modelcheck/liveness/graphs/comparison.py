@@ -267,7 +267,7 @@ class GraphComparison(CompiledComparison):
         return step.kind is not StepKind.INPUT or step.name not in mode.withheld
 
     def _convert(self, graph: Graph, state: State, step: Successor, mode: _Mode) -> _Edge:
-        action, after = _hide_names(action_of(step.step), mode), step.state
+        action, after = _hide_names(action_of(self.model, step.step), mode), step.state
         if after is None or step.beyond is not None:
             return _Edge(action, EXCEEDS)
         if mode.phase >= Phase.LEFT:

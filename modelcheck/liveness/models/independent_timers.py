@@ -7,19 +7,29 @@ messages change nothing else, they leave no step in the graph that would show th
 from __future__ import annotations
 
 from oneleader.modelcheck.native.states.labels import Action, ActionKind
-from oneleader.spec.protocol import OnStart, OnTimeout, Protocol, Reset
+from oneleader.spec.lowering.indexed_timers import find_reset_timers, get_index
+from oneleader.spec.protocol import Assign, Handler, OnStart, OnTimeout, Protocol
 from oneleader.spec.traversal import walk_with_callees
 
 
 def find_independent_timers(protocol: Protocol) -> frozenset[tuple[str, str]]:
     """Return the independent timers, as pairs of process type and timer name."""
     shared = {
-        (handler.kind, node.timer)
+        (handler.kind, timer)
         for handler in protocol.handlers
-        for node in walk_with_callees(protocol, handler.body)
-        if isinstance(node, Reset) and handler.event not in (OnStart(), OnTimeout(node.timer))
+        for timer in find_reset_timers(protocol, handler.kind, handler.body)
+        if handler.event not in (OnStart(), OnTimeout(timer)) or _resets_other_element(protocol, handler)
     }
     return frozenset((kind.name, timer.name) for kind in protocol.kinds for timer in kind.timers) - shared
+
+
+def _resets_other_element(protocol: Protocol, handler: Handler) -> bool:
+    """Return whether the timeout of one element of an indexed timer may reset another one."""
+    if (index := get_index(protocol, handler)) is None:
+        return False
+    maps = {item.name for item in protocol.kind(handler.kind).variables if OnTimeout(item.arms or "") == handler.event}
+    assignments = (node for node in walk_with_callees(protocol, handler.body) if isinstance(node, Assign))
+    return any(item.variable in maps and item.key != index for item in assignments)
 
 
 def is_timeout_of(timers: frozenset[tuple[str, str]], action: Action) -> bool:

@@ -86,7 +86,7 @@ def _find_cycle(graphs: StateGraphs, members: set[State], start: State, fairness
         for step in path:
             assert step.state is not None
             visited.append(step.state)
-            taken.add(action_of(step.step))
+            taken.add(action_of(graphs.model, step.step))
         cycle.extend(path)
 
     def find_owed_actions() -> set[Action]:

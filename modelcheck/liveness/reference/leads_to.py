@@ -73,7 +73,7 @@ def build_state_graphs(model: Model, fairness: Fairness, on_visit: VisitCallback
     faulty: nx.MultiDiGraph[State | str] = nx.MultiDiGraph()
     for state in find_reachable_states(model, on_visit):
         on_visit()
-        _add_edges(faulty, state, (s for s in list_successors(before, state) if s.failure is None))
+        _add_edges(model, faulty, state, (s for s in list_successors(before, state) if s.failure is None))
         _add_idle_tick(faulty, before, state)
     if not fairness.calm:
         return StateGraphs(model, faulty, faulty)
@@ -87,23 +87,29 @@ def build_state_graphs(model: Model, fairness: Fairness, on_visit: VisitCallback
             continue
         on_visit()
         successors = list(iter_stable_steps(model, state, Phase.CALM))
-        if fairness.apart and any(action_of(s.step).sort is ActionKind.DELIVER for s in successors):
-            timeouts = [s for s in successors if action_of(s.step).sort is ActionKind.TIMEOUT]
-            waits[state] = {a for s in timeouts if s.state != state and is_timeout_of(timers, a := action_of(s.step))}
+        if fairness.apart and any(action_of(model, s.step).sort is ActionKind.DELIVER for s in successors):
+            timeouts = [s for s in successors if action_of(model, s.step).sort is ActionKind.TIMEOUT]
+            waits[state] = {
+                a for s in timeouts if s.state != state and is_timeout_of(timers, a := action_of(model, s.step))
+            }
             successors = [s for s in successors if s not in timeouts]
-        _add_edges(calm, state, iter(successors))
+        _add_edges(model, calm, state, iter(successors))
         _add_idle_tick(calm, model, state)
         calm.nodes[state]["done"] = True
         waiting += [s.state for s in successors if s.beyond is None and s.state is not None]
     return StateGraphs(model, calm, faulty, waits)
 
 
-def _add_edges(graph: nx.MultiDiGraph[State | str], state: State, successors: Iterator[Successor]) -> None:
+def _add_edges(
+    model: Model, graph: nx.MultiDiGraph[State | str], state: State, successors: Iterator[Successor]
+) -> None:
     graph.add_node(state)
     for successor in successors:
         target = BEYOND if successor.beyond is not None else successor.state
         assert target is not None
-        graph.add_edge(state, target, action=action_of(successor.step), bound=successor.beyond, successor=successor)
+        graph.add_edge(
+            state, target, action=action_of(model, successor.step), bound=successor.beyond, successor=successor
+        )
 
 
 def _add_idle_tick(graph: nx.MultiDiGraph[State | str], model: Model, state: State) -> None:

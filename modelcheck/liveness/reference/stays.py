@@ -219,7 +219,9 @@ def check_stays_without_quorum(
     subjects, list_steps = list_subjects(model, claim), partial(iter_stable_steps, model, phase=Phase.CALM)
     states, blocked = explore_from(list(find_reachable_states(model, on_visit)), list_steps, on_visit)
     healthy = (
-        state for state in blocked if all(action_of(s.step).sort is not ActionKind.RETURN for s in list_steps(state))
+        state
+        for state in blocked
+        if all(action_of(model, s.step).sort is not ActionKind.RETURN for s in list_steps(state))
     )
     fills_link = any(map(is_channel_bound, find_blocking_bounds(healthy, list_steps)))
     successors, cut = explore_from(list(states), lambda source: iter_steady_steps(model, source), on_visit)
@@ -255,7 +257,7 @@ def check_stays_without_quorum(
 
 def _waits_forever(model: Model, part: set[State]) -> bool:
     """Return whether a bottom SCC has a blocked action that it never takes."""
-    steps = [(action_of(item.step), item.beyond) for state in part for item in _iter_own_steps(model, state)]
+    steps = [(action_of(model, item.step), item.beyond) for state in part for item in _iter_own_steps(model, state)]
     return not {action for action, bound in steps if bound} <= {action for action, bound in steps if not bound}
 
 

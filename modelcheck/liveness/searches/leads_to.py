@@ -369,7 +369,9 @@ def _explain_bound(builder: RunBuilder, state: int, action: int, subject: int, b
 
     wanted = without_arguments(builder.compiled.actions[action])
     steps_of_action = (
-        after.step for after in list_successors(prepared, last) if without_arguments(action_of(after.step)) == wanted
+        after.step
+        for after in list_successors(prepared, last)
+        if without_arguments(action_of(prepared, after.step)) == wanted
     )
     step = next(steps_of_action, None)
     has_lasting_fault = bool(last.sides or find_always_down(prepared, [last]))

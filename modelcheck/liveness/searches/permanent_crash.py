@@ -141,10 +141,10 @@ class _CrashedSuffix:
                 return False
             steps = list(self._steps(self.roomy, state))
             busy = self.fairness.apart and any(
-                action_of(successor.step).sort is ActionKind.DELIVER for successor in steps
+                action_of(self.model, successor.step).sort is ActionKind.DELIVER for successor in steps
             )
             for successor in steps:
-                action = action_of(successor.step)
+                action = action_of(self.model, successor.step)
                 normalized, by = (
                     (None, ()) if successor.state is None or successor.beyond else self._normalize(successor.state)
                 )
@@ -201,7 +201,9 @@ class _CrashedSuffix:
         for action, number in wanted:
             for successor in self._steps(roomy, state):
                 after = successor.state
-                if after is None or replace(action_of(successor.step), arguments=()) != replace(action, arguments=()):
+                if after is None or replace(action_of(self.model, successor.step), arguments=()) != replace(
+                    action, arguments=()
+                ):
                     continue
                 lower = lower_epochs(
                     self.roomy,

@@ -14,6 +14,7 @@ from oneleader.modelcheck.analysis.compared_constants import find_related_number
 from oneleader.modelcheck.semantics import handlers, reference
 from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState, State, Step, StepKind
+from oneleader.modelcheck.semantics.timers import SingleTimer, list_timers
 from oneleader.spec import protocol as ir
 
 EVALUATION_COST = 12
@@ -32,12 +33,12 @@ class Timer(NamedTuple):
     """A timer of one process, with its duration in milliseconds.
 
     Attributes:
-        position: Its index among the timers of its process.
+        single: The timer, or the element of an indexed timer, that it stands for.
         clock: The index of the variable that counts its ticks. It has none unless the model enforces its duration.
     """
 
     process: int
-    position: int
+    single: SingleTimer
     event: int
     shortest: int
     longest: int
@@ -98,7 +99,7 @@ class Cluster:
         self._crashed: dict[int, int] = {}
         self.timers = tuple(self._iter_timers())
         self._own_timers = [
-            [(number, timer.position) for number, timer in enumerate(self.timers) if timer.process == process]
+            [(number, timer.single) for number, timer in enumerate(self.timers) if timer.process == process]
             for process in range(len(self.names))
         ]
         clocks = model.protocol.clocks
@@ -210,15 +211,14 @@ class Cluster:
             values = list(state.values)
             for clock in (clock for clock in clocks.timers if clock.kind == name.kind):
                 position = self.model.variable_index[name.kind, clock.variable]
-                if values[position] >= 0:
-                    values[position] = min(values[position] + ticks, clock.top)
+                values[position] = reference.add_ticks(values[position], ticks, clock.top)
             self.cost += EVALUATION_COST // 4
             self._later[local, ticks] = self.number_state(name, state._replace(values=tuple(values)))
         return self._later[local, ticks]
 
     def measure_age(self, local: int, timer: Timer) -> int:
         """Return for how many milliseconds an armed timer has run, as far as the state records that."""
-        return 0 if timer.clock is None else int(self.states[local].values[timer.clock]) * self.tick
+        return 0 if timer.clock is None else timer.single.count_ticks(self.states[local]) * self.tick
 
     def match_handlers(self, step: Step) -> list[handlers.Candidate]:
         """Return the handlers that may accept an event, in the order in which their guards are tried."""
@@ -251,6 +251,8 @@ class Cluster:
         has_choices = any(handler.choices for handler, _ in candidates)
         choices = reference.resolve_choices(model, name, process, candidates) if has_choices else [((), candidates)]
         effects = []
+        if index := step.chosen:  # The event of an indexed timer already names its element.
+            choices = [((), bound) for chosen, bound in choices if chosen == index]
         for chosen, bound in choices:
             after, sent, taken, _, resets = handlers.run_handlers(model, name, process, bound)
             if after is None:
@@ -258,13 +260,12 @@ class Cluster:
             if not taken and step.kind is not StepKind.TIMEOUT and step.kind not in STARTS:
                 return (Effect(local, (), (), (), (), is_handled=False, is_beyond=False),)
             timers = self._own_timers[self.actors[event]]
-            started = {model.timer_index[name.kind, timer] for timer in resets}
             effects.append(
                 Effect(
                     self.number_state(name, after),
                     self.number_deliveries(sent),
-                    tuple(number for number, position in timers if position in started and after.armed[position]),
-                    tuple(number for number, position in timers if before.armed[position] > after.armed[position]),
+                    tuple(number for number, timer in timers if timer.label in resets and timer.is_armed(after)),
+                    tuple(number for number, timer in timers if timer.is_armed(before) > timer.is_armed(after)),
                     chosen,
                     bool(taken),
                     bool(taken) and reference.find_exceeded_number(model, name, after, sent) is not None,
@@ -283,13 +284,11 @@ class Cluster:
     def _iter_timers(self) -> Iterable[Timer]:
         protocol = self.model.protocol
         for process, name in enumerate(self.names):
-            for position, timer in enumerate(self.model.kinds[name.kind].timers):
+            for single in list_timers(self.model, name.kind):
+                timer = single.declared
                 paced = self.model.pace.get_duration(timer.name, (timer.low, timer.high))
                 duration = paced if protocol.timing is None else protocol.timing.duration(timer)
-                clock = None if protocol.clocks is None else protocol.clocks.timer(name.kind, timer.name)
-                variable = None if clock is None else self.model.variable_index[name.kind, clock.variable]
-                event = self.number_event(Step(StepKind.TIMEOUT, name, timer.name))
-                yield Timer(process, position, event, *duration, variable)
+                yield Timer(process, single, self.number_event(single.make_timeout(name)), *duration, single.counter)
 
     def _iter_requests(self) -> Iterable[tuple[str, list[int]]]:
         model = self.model

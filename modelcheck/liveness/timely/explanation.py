@@ -24,6 +24,7 @@ from oneleader.modelcheck.liveness.timely.walks import read_state
 from oneleader.modelcheck.semantics import handlers, reference
 from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind
+from oneleader.modelcheck.semantics.timers import find_fired_timer
 from oneleader.modelcheck.traces.explain import explain_guard
 from oneleader.modelcheck.traces.step_text import describe_broken_links, describe_packet, describe_step
 from oneleader.modelcheck.traces.trace import LastingFaults, Trace
@@ -201,8 +202,10 @@ def describe_occurrence(cluster: Cluster, occurrence: Occurrence, *, explains_si
     name, written = cluster.owners[occurrence.local], model.protocol.written or model.protocol
     if step.packet is not None:
         subject = f"{describe_packet(model, step.packet)} from {step.packet.sender}"
+    elif step.kind is StepKind.TIMEOUT:
+        subject = f"timeout {find_fired_timer(model, step).label}"
     else:
-        subject = f"{'timeout' if step.kind is StepKind.TIMEOUT else 'action'} {step.name}"
+        subject = f"action {step.name}"
     rejections: list[str] = []
     points = {handler.point for handler in written.handlers}  # The translation of clocks adds handlers.
     candidates = [candidate for candidate in cluster.match_handlers(step) if candidate[0].point in points]
@@ -246,7 +249,7 @@ def _describe_starved_timers(cluster: Cluster, occurrences: Sequence[Occurrence]
         steps = (cluster.steps[item.event] for item in occurrences if number in item.effect.resets)
         causes = Counter(step.packet.message if step.packet else step.name for step in steps)
         if causes and timer.event not in fired and run.due[number] < math.inf:
-            key = cluster.steps[timer.event].name, causes.most_common(1)[0][0]
+            key = timer.single.label, causes.most_common(1)[0][0]
             starved.setdefault(key, []).append(cluster.names[timer.process])
     for (timer_name, cause), names in starved.items():
         yield f"the timer `{timer_name}` of {_join(names)} never expires, because `{cause}` keeps resetting it"

@@ -78,7 +78,7 @@ class Run:
         self._patience = [0] * len(cluster.timers)
         self.due = [math.inf] * len(cluster.timers)
         for number, timer in enumerate(cluster.timers):
-            if cluster.states[self.locals[timer.process]].armed[timer.position]:
+            if timer.single.is_armed(cluster.states[self.locals[timer.process]]):
                 self._reset(number)
 
     def choose[T](self, options: Sequence[T]) -> T:
@@ -228,7 +228,7 @@ class Run:
 
     def _retry(self, number: int) -> None:
         timer = self.cluster.timers[number]
-        if self.due[number] == math.inf and self.cluster.states[self.locals[timer.process]].armed[timer.position]:
+        if self.due[number] == math.inf and timer.single.is_armed(self.cluster.states[self.locals[timer.process]]):
             self.due[number] = self.now
 
     def _reset(self, number: int) -> None:

@@ -65,7 +65,7 @@ class _Search:
         cluster = self._cluster
         ages = tuple(
             cluster.measure_age(local, timer) // self._unit
-            if cluster.states[local].armed[timer.position]
+            if timer.single.is_armed(cluster.states[local])
             else NOT_ARMED
             for timer in cluster.timers
             for local in [start.locals[timer.process]]

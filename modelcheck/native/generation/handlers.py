@@ -25,6 +25,7 @@ from oneleader.modelcheck.native.states.state_layout import Layout, UnsupportedM
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
+from oneleader.spec.lowering.indexed_timers import get_index
 from oneleader.spec.traversal import walk_with_callees
 from oneleader.spec.types import (
     BoolType,
@@ -427,6 +428,11 @@ def _emit_choosing_handler(
 
     def loops(inner: Emitter) -> str:
         text = f"copy_words(y, whole, {words}); {name}(w, from, base, y, me, step{arguments});"
+        if (index := get_index(emitter.layout.model.protocol, handler)) is not None:
+            # Each element of a timer is an action of its own. See `list_actions`.
+            offset = f"(uint32_t){local_name(index)} * {emitter.layout.model.size(function.kind.name)}"
+            add, subtract = (f"\n#ifdef MODEL_LIVENESS\nmodel_label {sign}= {offset};\n#endif\n" for sign in "+-")
+            text = add + text + subtract
         for choice in reversed(handler.choices):
             assert isinstance(choice.local.type, ProcessType)
             size = emitter.layout.model.size(choice.local.type.kind)

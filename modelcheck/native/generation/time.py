@@ -20,7 +20,9 @@ def may_fire(context: EmitContext, kind: ProcessKind, timer: str, row: str) -> s
     """Return a C condition that tests whether an armed timer has run for at least its minimum duration."""
     clocks = context.model.protocol.clocks
     clock = clocks.timer(kind.name, timer) if clocks is not None else None
-    return "1" if clock is None else f"{field_name(kind.name, clock.variable)}({row}) >= {clock.shortest}"
+    if clock is None or clock.index is not None:  # The handler of an indexed timer tests its elements.
+        return "1"
+    return f"{field_name(kind.name, clock.variable)}({row}) >= {clock.shortest}"
 
 
 def emit_advance_clocks(context: EmitContext, clocks: Clocks) -> str:
@@ -69,13 +71,14 @@ def _emit_advance_timer(context: EmitContext, clock: TimerClock) -> str:
     row = context.row(index, "me", "rows")
     name = field_name(clock.kind, clock.variable)
     paused = emit_flag_test(context, context.model.protocol.kinds[index], Flag.PAUSED, row)
-    return context.emit_process_loop(
-        index,
-        f"""
-        const int64_t count = {name}({row});
+    place = row if clock.index is None else f"{row}, key"
+    body = f"""
+        const int64_t count = {name}({place});
         if (count >= {clock.longest} && !{paused}) {{ may = 0; break; }}
-        if (count >= 0 && count < {clock.top}) set_{name}({row}, count + 1);""",
-    )
+        if (count >= 0 && count < {clock.top}) set_{name}({place}, count + 1);"""
+    if clock.index is not None:
+        body = context.emit_process_loop(context.model.kind_index[clock.index], body, "key")
+    return context.emit_process_loop(index, body)
 
 
 def _emit_age_messages(context: EmitContext, delay: int) -> Iterator[str]:

@@ -12,7 +12,7 @@ from enum import IntEnum
 from math import prod
 
 from oneleader.modelcheck.native.states.state_layout import Layout, UnsupportedModelError
-from oneleader.modelcheck.semantics.model import Name, Step, StepKind
+from oneleader.modelcheck.semantics.model import Model, Name, Step, StepKind
 from oneleader.spec.environment import find_step
 from oneleader.spec.immutable import immutable
 from oneleader.spec.types import Value
@@ -33,7 +33,8 @@ class Action:
     """An action, the unit to which fairness applies.
 
     `name` is the message, timer, action or input. Deliveries with different senders or arguments are different actions,
-    but an input is one action for all its arguments. Fields that do not apply are empty.
+    but an input is one action for all its arguments. The timeout of an indexed timer has its index as the `sender`.
+    Fields that do not apply are empty.
     """
 
     sort: ActionKind
@@ -69,7 +70,8 @@ def list_actions(layout: Layout) -> tuple[Action, ...]:
                 actions += [Action(ActionKind.DELIVER, message.name, to, sender, arguments) for to in receivers]
     for kind, names in zip(model.protocol.kinds, model.names, strict=True):
         for timer in kind.timers:
-            actions += [Action(ActionKind.TIMEOUT, timer.name, name) for name in names]
+            keys = [None] if timer.index is None else model.names[model.kind_index[timer.index]]
+            actions += [Action(ActionKind.TIMEOUT, timer.name, name, key) for key in keys for name in names]
         for event in model.spontaneous[kind.name]:
             actions += [Action(ActionKind.REQUEST, event.name, name) for name in names]
         actions += [Action(ActionKind.RETURN, RECOVER, name) for name in names]
@@ -88,7 +90,7 @@ def labels_of(actions: Sequence[Action]) -> dict[tuple[ActionKind, str, str], in
     return labels
 
 
-def action_of(step: Step) -> Action:
+def action_of(model: Model, step: Step) -> Action:
     """Return the action of a step of the reference semantics."""
     match step.kind:
         case StepKind.DELIVER | StepKind.DELIVER_AND_KEEP:
@@ -96,7 +98,9 @@ def action_of(step: Step) -> Action:
             packet = step.packet
             return Action(ActionKind.DELIVER, packet.message, packet.receiver, packet.sender, packet.arguments)
         case StepKind.TIMEOUT:
-            return Action(ActionKind.TIMEOUT, step.name, step.process)
+            assert step.process is not None
+            is_indexed = model.kinds[step.process.kind].timer(step.name).index is not None
+            return Action(ActionKind.TIMEOUT, step.name, step.process, step.chosen[0] if is_indexed else None)
         case StepKind.ACTION | StepKind.INPUT:
             return Action(ActionKind.REQUEST, step.name, step.process)
         case StepKind.RECOVER | StepKind.RESUME:  # A process is never both down and paused.

@@ -5,7 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import assert_never
 
-from oneleader.modelcheck.source_check.text.values import List, Map, Process, Record, SpecRuntimeError, Value
+from oneleader.modelcheck.source_check.text.values import (
+    List,
+    Map,
+    Process,
+    Record,
+    SpecRuntimeError,
+    Value,
+    name_timer,
+)
 from oneleader.spec import syntax
 from oneleader.spec.source import NOWHERE
 
@@ -126,6 +134,15 @@ class Cluster:
             kind: tuple(Process(kind, number) for number in range(size))
             for kind, size in zip(spec.kinds, sizes, strict=True)
         }
+
+    def list_elements(self, kind: str, timer: str) -> list[str]:
+        """Return the name of each element of a timer. A timer without an index is its own only element."""
+        index = self.spec.timers[kind][timer].index
+        return [timer] if index is None else [name_timer(timer, key) for key in self.processes[index.text]]
+
+    def list_timers(self, kind: str) -> dict[str, str]:
+        """Return the declared timer for each element of the timers of a process type."""
+        return {element: timer for timer in self.spec.timers[kind] for element in self.list_elements(kind, timer)}
 
     def list_keys(self, type_: syntax.MapFrom | syntax.TableOf) -> Sequence[Value]:
         return self.processes[type_.key.text] if isinstance(type_, syntax.MapFrom) else range(type_.low, type_.high + 1)

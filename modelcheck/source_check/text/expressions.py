@@ -23,6 +23,7 @@ from oneleader.modelcheck.source_check.text.values import (
     World,
     are_equal,
     is_below,
+    name_timer,
 )
 from oneleader.spec import syntax
 
@@ -226,8 +227,8 @@ class Evaluator:
             if scope.after is None:
                 raise MeaninglessError("there is no next state")
             return self.evaluate(arguments[0], Scope(scope.after, scope.me, scope.locals))
-        if name in ("armed", "elapsed") and isinstance(timer := arguments[0], syntax.NameOf):
-            age = self.read_timer(process, timer.word.text, scope)
+        if name in ("armed", "elapsed"):
+            age = self.read_timer(process, self._name_timer(arguments[0], scope), scope)
             return age if name == "elapsed" else age >= 0
         values = [self.evaluate(argument, scope) for argument in arguments]
         if name in self.spec.definitions:
@@ -274,6 +275,13 @@ class Evaluator:
     def pass_values(self, values: Sequence[Value], parameters: Sequence[syntax.Parameter]) -> dict[str, Value]:
         pairs = zip(values, parameters, strict=True)
         return {parameter.name.text: self.cluster.fit(value, parameter.type) for value, parameter in pairs}
+
+    def _name_timer(self, timer: syntax.Expression, scope: Scope) -> str:
+        if isinstance(timer, syntax.IndexOf):
+            return name_timer(self._name_timer(timer.object, scope), self.evaluate(timer.key, scope))
+        if not isinstance(timer, syntax.NameOf):
+            raise MeaninglessError("it asks for a timer that has no name")
+        return timer.word.text
 
     def read_timer(self, process: Process | None, timer: str, scope: Scope) -> int:
         """Return the ticks since a timer was reset, or -1 if it is not armed."""

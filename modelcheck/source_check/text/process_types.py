@@ -76,7 +76,8 @@ def _list_owners(item: Declaration, spec: Declarations) -> list[set[str]]:
     nodes = list(iter_nodes(item))
     bound = {str(word) for node in nodes for word in list_bound_words(node)}
     queries = (node for node in nodes if isinstance(node, syntax.FieldOf) and node.name.text in ("armed", "elapsed"))
-    timers_of_others = {id(timer) for query in queries for timer in query.arguments or ()}
+    asked = (timer for query in queries for timer in query.arguments or ())
+    timers_of_others = {id(timer.object if isinstance(timer, syntax.IndexOf) else timer) for timer in asked}
     used: set[str] = set()
     for node in nodes:
         match node:
@@ -103,6 +104,6 @@ def list_bound_words(node: object) -> tuple[object, ...]:
             return node.process, node.token
         case syntax.MessagesOver():
             return node.sender, node.receiver, *node.names, *(node.later[2] if node.later else ())
-        case syntax.HandlerItem("message"):
+        case syntax.HandlerItem("message" | "timeout"):
             return node.sender, *node.parameters
     return ()

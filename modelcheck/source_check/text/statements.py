@@ -16,6 +16,7 @@ from oneleader.modelcheck.source_check.text.values import (
     SpecRuntimeError,
     Value,
     World,
+    name_timer,
 )
 from oneleader.spec import syntax
 
@@ -52,7 +53,8 @@ def list_reactions(
 ) -> list[Reaction]:
     """Run the first handler of an event whose guard is true, once for each choice that it can make.
 
-    `arguments` holds the arguments of an input, or the fields and the sender of a message. `peers` is as in `World`.
+    `arguments` holds the arguments of an input, the fields and the sender of a message, or the index of a timer.
+    `peers` is as in `World`.
     """
     for handler in handlers:
         scope = Scope(World({me: state}, peers=peers), me, dict(zip(list_bound_names(handler), arguments, strict=True)))
@@ -111,12 +113,14 @@ class _Execution:
                     for process in self._cluster.processes[self._cluster.endpoints[message.text][1]]:
                         if process != self._me:
                             self._send(message.text, arguments, process, scope)
-                case syntax.TimerStatement("stop", timer):
-                    self.state.timers.pop(timer.text, None)
-                case syntax.TimerStatement(_, timer, _, since):
-                    if since is not None and since.text not in self.state.timers:
+                case syntax.TimerStatement(verb, timer, _, since, key):
+                    element = name_timer(timer.text, None if key is None else evaluate(key, scope))
+                    if verb == "stop":
+                        self.state.timers.pop(element, None)
+                    elif since is not None and since.text not in self.state.timers:
                         raise SpecRuntimeError
-                    self.state.timers[timer.text] = 0 if since is None else self.state.timers[since.text]
+                    else:
+                        self.state.timers[element] = 0 if since is None else self.state.timers[since.text]
                 case syntax.LetStatement(name, value):
                     scope = scope.bind({name.text: evaluate(value, scope)})
                 case syntax.ForStatement(variable, domain, body):

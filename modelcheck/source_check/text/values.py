@@ -91,6 +91,11 @@ class World(NamedTuple):
     peers: Mapping[Process, ProcessState] | None = None
 
 
+def name_timer(timer: str, key: Process | None) -> str:
+    """Return the entry of `ProcessState.timers` for a timer, or for its element `key`."""
+    return timer if key is None else f"{timer}[{format_value(key)}]"
+
+
 def are_equal(left: Value, right: Value) -> bool:
     """Compare two values. `{}` is both the empty set and the empty list."""
     if isinstance(left, List) or isinstance(right, List):

@@ -29,6 +29,7 @@ from oneleader.modelcheck.search.schedule.checks import Options
 from oneleader.spec.analysis.input_flow import find_nat_parameters
 from oneleader.spec.builtin import choose_display_names
 from oneleader.spec.diagnostics import suggest_name
+from oneleader.spec.lowering.indexed_timers import find_indexed_timer
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.typechecking.overrides import check_from, parse_faults, parse_network
 
@@ -40,6 +41,8 @@ def run(request: DiffOptions) -> None:
     if request.seconds is not None and not request.seconds > 0:
         fail("--time: expected more than 0 seconds")
     old, new = read_checked(request.old), read_checked(request.new)
+    if timer := find_indexed_timer(old) or find_indexed_timer(new):
+        fail(f"`diff` does not support indexed timers, such as `{timer.name}`")
     observed = _select_observed_variables(old, new, request.observe)
     with open_run(request, "diff", old.source.sha256, new.source.sha256) as context:
         try:

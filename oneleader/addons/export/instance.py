@@ -17,6 +17,7 @@ from oneleader.spec.control_characters import to_single_line
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.environment import is_covered
 from oneleader.spec.instance import Instance
+from oneleader.spec.lowering.indexed_timers import find_indexed_timer
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE, Source, Span
 from oneleader.spec.traversal import find_nodes
@@ -33,7 +34,11 @@ class InexpressibleError(SpecError):
 
 
 def refuse_what_no_export_has(protocol: Protocol) -> None:
-    """Raise `InexpressibleError` if a handler defers messages or makes a nondeterministic choice."""
+    """Raise `InexpressibleError` if a handler defers messages or makes a choice, or a timer has an index."""
+    if (timer := find_indexed_timer(protocol)) is not None:
+        raise InexpressibleError(
+            protocol.source, "an indexed timer", "the exported model has single timers", timer.span
+        )
     for handler in protocol.handlers:
         if handler.waits:
             reason = "the exported model handles or discards each message when it arrives"

@@ -31,6 +31,7 @@ from oneleader.modelcheck.trace_validation.local_steps import LocalSteps, StateT
 from oneleader.spec import types
 from oneleader.spec.analysis.input_flow import find_nat_parameters
 from oneleader.spec.instance import Caps
+from oneleader.spec.lowering.indexed_timers import find_indexed_timer
 from oneleader.spec.protocol import Fault, FaultKind, Protocol
 
 ORIGIN = 10**21
@@ -77,6 +78,8 @@ def _find_unsupported_feature(protocol: Protocol) -> str | None:
     kind = protocol.kinds[0]
     if given := [variable.name for variable in kind.variables if variable.given]:
         return f"the spec must not have constants, but `{given[0]}` is `given`"
+    if (timer := find_indexed_timer(protocol)) is not None:
+        return f"the spec must not have indexed timers, but `{timer.name}` is one"
     if any(handler.choices for handler in protocol.handlers):
         return "the spec must not use `choose`; turn the choice into the parameter of an input"
     for _, name in find_nat_parameters(protocol):

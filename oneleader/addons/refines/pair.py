@@ -11,6 +11,7 @@ from oneleader.spec.analysis.constants import find_cluster_wide_construct
 from oneleader.spec.analysis.identity import type_form
 from oneleader.spec.analysis.input_flow import find_nat_parameters
 from oneleader.spec.immutable import immutable
+from oneleader.spec.lowering.indexed_timers import find_indexed_timer
 from oneleader.spec.protocol import Protocol
 
 
@@ -61,6 +62,8 @@ def build_refinement_mapping(full: Protocol, core: Protocol) -> Pair:
     Raises:
         RefinementMappingError: The specs are incompatible, or the mapping is incomplete or ill-typed.
     """
+    if timer := find_indexed_timer(full) or find_indexed_timer(core):
+        raise RefinementMappingError((f"`refines` does not support indexed timers, such as `{timer.name}`",))
     if reasons := tuple(_find_incompatibilities(full, core)):
         raise RefinementMappingError(reasons)
     seen: dict[tuple[str, str], ir.Expression] = {

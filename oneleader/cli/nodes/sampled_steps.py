@@ -12,6 +12,7 @@ from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.schedule.checks import Options
 from oneleader.modelcheck.semantics.model import Model, ProcessState, StepKind
 from oneleader.modelcheck.semantics.sampled_steps import Sample, sample_steps
+from oneleader.modelcheck.semantics.timers import find_fired_timer, list_timers
 from oneleader.spec.analysis.founders import assign_founders
 from oneleader.spec.lowering.clocks import without_time
 from oneleader.spec.protocol import Protocol
@@ -89,13 +90,15 @@ def _get_event_name(sample: Sample) -> str:
 
 def _step_to_json(model: Model, names: PythonNames, sample: Sample) -> dict[str, Any]:
     line: dict[str, Any] = {"kind": sample.name.kind, "me": sample.name.number, "event": EVENTS[sample.step.kind]}
-    if name := _get_event_name(sample):
+    if sample.step.kind is StepKind.TIMEOUT:
+        line["name"] = find_fired_timer(model, sample.step).node_name
+    elif name := _get_event_name(sample):
         line["name"] = name
     if (packet := sample.step.packet) is not None:
         line["sender"] = packet.sender.number
         line["message"] = [packet.message, *map(_value_to_json, packet.arguments)]
-    if sample.step.arguments:
-        line["arguments"] = [_value_to_json(argument) for argument in sample.step.arguments]
+    if sample.step.given:
+        line["arguments"] = [_value_to_json(argument) for argument in sample.step.given]
     line["before"] = _state_to_json(model, names, sample, sample.before)
     if sample.failure is not None:
         line["impossible"] = sample.failure.reason
@@ -122,7 +125,7 @@ def _state_to_json(model: Model, names: PythonNames, sample: Sample, process: Pr
         field_names[variable.name]: _value_to_json(value)
         for variable, value in zip(kind.variables, process.values, strict=True)
     }
-    state["armed"] = [timer.name for timer, on in zip(kind.timers, process.armed, strict=True) if on]
+    state["armed"] = [timer.node_name for timer in list_timers(model, kind.name) if timer.is_armed(process)]
     return state
 
 

@@ -141,7 +141,9 @@ class ReplicaCluster(TrialCluster):
             lease=world.lease,
             given=world.given,
         )
-        self.processes = {name: member.process for name, member in cluster.members.items()}
+        self.processes = {
+            name: member.process.expand_timers(cluster.everyone) for name, member in cluster.members.items()
+        }
         self._draws: dict[Name, list[tuple[float, float]]] = {}
         if world.distances:
             for sender, receiver in permutations(cluster.members, 2):

@@ -101,7 +101,8 @@ class CompiledProcesses(dict[str, Process[Any, Any]]):
         key = tuple(sizes.items()), repr(world.given)
         if key not in self._caches or len(self._caches[key][0]) > MAX_CACHED_STEPS:
             cluster = cluster_of(self, sizes, 0, started=False, given=world.given)
-            steps = StepCache({name: member.process for name, member in cluster.members.items()}, cluster.everyone)
+            members = {name: member.process.expand_timers(cluster.everyone) for name, member in cluster.members.items()}
+            steps = StepCache(members, cluster.everyone)
             table = _require_memory(self.library.create_cache())
             weakref.finalize(steps, self.library.free_cache, table)
             self._caches[key] = steps, table
@@ -111,7 +112,9 @@ class CompiledProcesses(dict[str, Process[Any, Any]]):
         """Return the process of each member and the library's parameters, which consecutive trials share."""
         key = steps, world, dict(timers)
         if self._latest is None or self._latest[0] != key:
-            kinds = {kind: _override_timers(process, timers) for kind, process in self.items()}
+            kinds = {
+                kind: _override_timers(process, timers).expand_timers(steps.everyone) for kind, process in self.items()
+            }
             members = {name: kinds[name.kind] for name in steps.names}
             self._latest = key, (members, _encode_parameters(members, sizes, world, steps))
         return self._latest[1]

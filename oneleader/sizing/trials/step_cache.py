@@ -52,7 +52,7 @@ class StepCache:
         self.events = Numbering[Any](FIRST_TIMEOUT + MAX_TIMERS)
         """Messages, and the names of inputs and actions."""
         self.initial_states = [self.states.add((name, processes[name].initial(everyone))) for name in processes]
-        self._everyone = everyone
+        self.everyone = everyone
         self._encoders = {name: (codec_of(own).encode, fields_of(own).encode) for name, own in processes.items()}
         self._records: list[array[int]] = []
 
@@ -69,7 +69,7 @@ class StepCache:
         return record.buffer_info()[0]
 
     def _take_step(self, name: Name, state: Any, event: int, argument: int) -> list[int]:
-        process, everyone, me = self.processes[name], self._everyone, name.number
+        process, everyone, me = self.processes[name], self.everyone, name.number
         confirmation = process.confirmation
         if event == QUORUM_TEST:
             numbers = frozenset(number for number in range(argument.bit_length()) if argument >> number & 1)
@@ -99,7 +99,7 @@ class StepCache:
         process, (after, effects) = self.processes[name], step
         encode_letter, encode_value = self._encoders[name]
         acknowledgement = None if process.confirmation is None else process.confirmation.message
-        token = process.leader(name.number, self._everyone, after)
+        token = process.leader(name.number, self.everyone, after)
         flags = LEADS * (token is not None)
         if sender is not None:
             flags |= ONLY_REPLIES | IGNORED * (not effects and after == before)

@@ -20,6 +20,7 @@ from oneleader.modelcheck.semantics.properties import (
     list_checked_properties,
 )
 from oneleader.modelcheck.semantics.reference import get_leader_token, is_paused, process_state
+from oneleader.modelcheck.semantics.timers import list_timers
 from oneleader.modelcheck.traces.describe import (
     NO_RECOVERY,
     StepDescription,
@@ -38,7 +39,7 @@ from oneleader.spec.analysis import constants
 from oneleader.spec.analysis.time_assumptions import describe_timing
 from oneleader.spec.formatting.quote import quote
 from oneleader.spec.formatting.show import show_duration, show_value
-from oneleader.spec.lowering.clocks import hidden_variables
+from oneleader.spec.lowering.clocks import list_unwritten_variables
 from oneleader.spec.protocol import LIVENESS_KINDS, ProcessKind, Property, PropertyKind, Protocol, Read
 from oneleader.spec.traversal import find_reads
 from oneleader.spec.types import EnumType, NatType
@@ -235,8 +236,7 @@ def describe_process(model: Model, state: State, name: Name) -> ProcessStatus:
     )
     role = find_role_variable(model.protocol, kind)
     number = read.variable if isinstance(read, Read) else next(numbers, None)
-    timed = model.protocol.clocks is not None
-    hidden = hidden_variables(kind) if timed else ()
+    hidden = list_unwritten_variables(model.protocol, kind)
     values = {
         variable.name: Value(
             name=variable.name, text=show_value(value, variable.type), first=value == first and not variable.given
@@ -265,16 +265,15 @@ def _initial_values(model: Model, kind: ProcessKind) -> Iterator[object]:
 def _describe_timers(model: Model, kind: ProcessKind, process: ProcessState) -> Iterator[str]:
     """Describe the armed timers, with their elapsed time in a timed spec."""
     clocks = model.protocol.clocks
-    for timer, armed in zip(kind.timers, process.armed, strict=True):
-        if not armed:
+    for timer in list_timers(model, kind.name):
+        if not timer.is_armed(process):
             continue
-        clock = clocks.timer(kind.name, timer.name) if clocks is not None else None
-        if clock is None or clocks is None:
-            yield timer.name
+        if timer.clock is None or clocks is None:
+            yield timer.label
             continue
-        elapsed = process.values[model.variable_index[kind.name, clock.variable]]
-        more = " or more" if elapsed == clock.top else ""
-        yield f"{timer.name} for {show_duration(elapsed * clocks.timing.tick)}{more}"
+        elapsed = timer.count_ticks(process)
+        more = " or more" if elapsed == timer.clock.top else ""
+        yield f"{timer.label} for {show_duration(elapsed * clocks.timing.tick)}{more}"
 
 
 # Messages ------------------------------------------------------------------------------------------------------------

@@ -188,6 +188,7 @@ def _in_process(item: syntax.ProcessItem, names: Names) -> Iterator[NameUse]:
     for member in item.members:
         if isinstance(member, syntax.TimerMember):
             yield mark_declaration(member.name, SymbolKind.TIMER, member.span, kind)
+            yield from _kinds(member.index)
             yield from (
                 mark_reference(duration.unit, words=UNITS)
                 for duration in (member.low, member.high)
@@ -217,6 +218,12 @@ def _in_handler(item: syntax.HandlerItem, names: Names) -> Iterator[NameUse]:
             if item.kind is None and owners:
                 scope = make_top_level_scope(owners[0])
             yield mark_reference(timer, SymbolKind.TIMER, owner=scope.kind)
+            if item.sender is not None:
+                declared = names.kinds[scope.kind].timers if scope.kind in names.kinds else ()
+                index = next((own.index for own in declared if own.name == timer.text), None)
+                type_ = None if index is None else ProcessType(index)
+                scope = scope.with_local(item.sender, type_, f"the index of `{timer}`", names)
+                yield mark_binding(item.sender, scope)
         case "message", syntax.Word() as message:
             yield mark_reference(message, SymbolKind.MESSAGE)
             scope, spots = _bind_message(item, message, names)

@@ -108,6 +108,10 @@ def _in_arguments(
         if function in OF_TIMERS and definition is None and isinstance(argument, syntax.NameOf):
             yield NameUse(argument.word, (SymbolKind.TIMER,), scope, kind)
             continue
+        if function in OF_TIMERS and definition is None and isinstance(argument, syntax.IndexOf):
+            yield from _in_arguments(function, (argument.object,), kind, scope, names)
+            yield from iter_expression_names(argument.key, scope, names)
+            continue
         parameters = names.definitions[function].parameters if function in names.definitions else ()
         wanted = parameters[position].type if position < len(parameters) else None
         yield from iter_expression_names(argument, scope, names, wanted)

@@ -109,7 +109,10 @@ WORDS: Mapping[str, str] = {
     "ordered": "Orders the processes of this type, which enables `<`, `successor` and `predecessor`.",
     "output": "The application reads this variable. A node shows a value once its step is on disk.",
     "durable": "This variable is stored on disk and survives a restart.",
-    "timer": "Declares a one-shot timer, which `reset` arms. Without `timed`, an armed timer may fire at any time.",
+    "timer": (
+        "Declares a one-shot timer, which `reset` arms. Without `timed`, an armed timer may fire at any time. "
+        "`timer NAME: map from TYPE to DURATION` declares one for each process of a type."
+    ),
     "up": "In a property, `up(n)` is true if the process is running. After a fault, `up to 2` limits its count.",
     "without": "Excludes these faults. In `recovers`, `without input NAME` forbids help from an input.",
     "channel": "The maximum number of messages in flight on one link.",

@@ -56,7 +56,9 @@ def _in_statement(tree: syntax.Statement, scope: Scope, names: Names) -> Iterato
             yield from iter_expression_names(receiver, scope, names, wanted)
         case syntax.BroadcastStatement(message, arguments, _):
             yield from _in_message(message, arguments, scope, names)
-        case syntax.TimerStatement(_, timer, _, since):
+        case syntax.TimerStatement(_, timer, _, since, key):
+            if key is not None:
+                yield from iter_expression_names(key, scope, names)
             for word in (timer, since):
                 if word is not None:
                     yield NameUse(word, (SymbolKind.TIMER,), scope, scope.kind)

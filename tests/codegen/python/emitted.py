@@ -18,6 +18,7 @@ from oneleader.modelcheck.semantics.reference import (
     process_state,
     take_initial_step,
 )
+from oneleader.modelcheck.semantics.timers import find_fired_timer, list_timers
 from oneleader.modelcheck.translation_validation.validate import Difference, find_differences
 from oneleader.modelcheck.translation_validation.wiring import Names
 from oneleader.runtime.protocol.process import Process
@@ -94,7 +95,7 @@ class Beside:
         kind = self.model.kinds[name.kind]
         values = zip(kind.variables, state.values, strict=True)
         given = {self.python[name.kind][variable.name]: value for variable, value in values}
-        armed = frozenset(timer.name for timer, on in zip(kind.timers, state.armed, strict=True) if on)
+        armed = frozenset(timer.node_name for timer in list_timers(self.model, kind.name) if timer.is_armed(state))
         return self.process(name.kind).state_type(**given, armed=armed)
 
     def message(self, kind: str, name: str, arguments: tuple[Any, ...]) -> Any:
@@ -166,7 +167,7 @@ class Beside:
     def armed_before(self, before: Any, step: Step) -> frozenset[str]:
         match step.kind:
             case StepKind.TIMEOUT:
-                armed: frozenset[str] = before.armed - {step.name}
+                armed: frozenset[str] = before.armed - {find_fired_timer(self.model, step).node_name}
                 return armed
             case StepKind.RESTART | StepKind.DISK_LOSS | StepKind.RECOVER:
                 return frozenset()
@@ -184,7 +185,7 @@ class Beside:
                 assert step.packet.message in process.receives
                 return process.receive(me, everyone, before, step.packet.sender.number, message)
             case StepKind.TIMEOUT:
-                return process.timeout(me, everyone, before, step.name)
+                return process.timeout(me, everyone, before, find_fired_timer(self.model, step).node_name)
             case StepKind.INPUT:
                 return process.inputs[step.name](me, everyone, before, *step.arguments)
             case StepKind.ACTION:

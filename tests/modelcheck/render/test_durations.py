@@ -60,4 +60,4 @@ def test_first_impossible_timeout_is_found(
     names: str, short: str, faults: str, expected: tuple[int, str, str] | None
 ) -> None:
     found = find_contradiction(play(names, short, faults))
-    assert (found and (found.step, found.early[1].name, found.overdue[1].name)) == expected
+    assert (found and (found.step, found.early[1].label, found.overdue[1].label)) == expected

@@ -58,7 +58,7 @@ FAULTS = {
         "branches share a point": ("body.statements, point, arm.span", "body.statements, 0, arm.span"),
     },
     "lowering/clocks": {
-        "clock survives a restart": ("NOT_ARMED,\n            False,", "NOT_ARMED,\n            True,"),
+        "clock survives a restart": ("NOT_ARMED, False, timer.span", "NOT_ARMED, True, timer.span"),
         "pause starts late": ("pause.longest), 0, False", "pause.longest), 1, False"),
         "age has no room": ("(AGE, IntType(0, clocks.delay))", "(AGE, IntType(0, 0))"),
         "clocks drop the faults": ("written=protocol,", "written=protocol, faults=(),"),

@@ -16,6 +16,7 @@ from oneleader.modelcheck.semantics.reference import (
     process_state,
     take_initial_step,
 )
+from oneleader.modelcheck.semantics.timers import find_fired_timer, list_timers
 from oneleader.spec.instance import Caps
 from oneleader.spec.protocol import Protocol
 from tests.modelcheck.trace_validation.runs import Files, text_of
@@ -51,7 +52,7 @@ class Walk:
     def line(self, name: Name, what: dict[str, Any], after: ProcessState, sent: tuple[Packet, ...]) -> None:
         kind = self.model.kinds[name.kind]
         state = {variable.name: plain(value) for variable, value in zip(kind.variables, after.values, strict=True)}
-        armed = sorted(timer.name for timer, on in zip(kind.timers, after.armed, strict=True) if on)
+        armed = sorted(timer.node_name for timer in list_timers(self.model, kind.name) if timer.is_armed(after))
         letters = []
         for packet in sent:
             self.under_way.append((self.next[name], packet))
@@ -92,7 +93,7 @@ class Walk:
         elif step.process is not None:
             what: dict[str, Any] = {"event": step.name, "arguments": [plain(value) for value in step.arguments]}
             if step.kind is StepKind.TIMEOUT:
-                what = {"event": "timeout", "name": step.name}
+                what = {"event": "timeout", "name": find_fired_timer(self.model, step).node_name}
             elif step.packet is not None:
                 at = next(at for at, (_, packet) in enumerate(self.under_way) if packet == step.packet)
                 message = [step.packet.message, *map(plain, step.packet.arguments)]

@@ -19,6 +19,7 @@ from oneleader.modelcheck.proof.trusted.encode.transitions.steps import encode_s
 from oneleader.modelcheck.semantics.properties import FAILURE, LEADER_HOLDS_QUORUM
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
+from oneleader.spec.lowering.indexed_timers import restore_indexed_timers
 
 MAX_QUANTIFIED_PROCESSES = 2
 """The solver gets only the necessary instances of a lemma about more processes."""
@@ -81,7 +82,8 @@ def _iter_declarations(vocabulary: Vocabulary, lemmas: Sequence[Cube]) -> Iterat
     has_size = ir.Compare(ir.Comparison.EQUAL, ir.Size(everyone, types.NAT), ir.Constant(size, types.NAT))
     prefix, numbers = find_unused_prefix(domains.protocol, f"learned_{size}"), count(1)
     for lemma in lemmas:
-        formulas = write_lemma(vocabulary.describe(lemma), domains)
+        written = write_lemma(vocabulary.describe(lemma), domains)
+        formulas = (restore_indexed_timers(formula, domains.protocol) for formula in written)
         guarded = (ir.Logical(ir.Connective.IMPLIES, has_size, formula) for formula in formulas)
         yield [ClauseDeclaration(f"{prefix}{next(numbers)}", LEARNED_ROLE, formula) for formula in guarded]
 

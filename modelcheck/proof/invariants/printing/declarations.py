@@ -14,6 +14,7 @@ from oneleader.modelcheck.proof.invariants.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.invariants.templates.shapes import Candidate
 from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration
 from oneleader.modelcheck.proof.trusted.encode.claims import LEADERS_ARE_RECORDED, MINORITY_CANNOT_ELECT
+from oneleader.spec.lowering.indexed_timers import restore_indexed_timers
 from oneleader.spec.protocol import FaultKind, Protocol
 from oneleader.spec.typechecking.names import BUILT_IN, RESERVED, STANDARD_PROPERTIES
 
@@ -32,6 +33,8 @@ def declare_part(
     stem, role = describe_part(part)
     name = next(name for name in chain([stem], (f"{stem}_{number}" for number in count(2))) if name not in unusable)
     if isinstance(part, Candidate):
-        return ClauseDeclaration(name, role, candidate_to_expression(protocol, part), without)
-    expression = part.printed if isinstance(part, Lemma) and part.printed is not None else part.expression
-    return ClauseDeclaration(name, role, ClauseWriter(protocol).renamed(restore_elapsed(expression)), without)
+        written = candidate_to_expression(protocol, part)
+    else:
+        expression = part.printed if isinstance(part, Lemma) and part.printed is not None else part.expression
+        written = ClauseWriter(protocol).renamed(restore_elapsed(expression))
+    return ClauseDeclaration(name, role, restore_indexed_timers(written, protocol), without)

@@ -50,6 +50,7 @@ def list_timer_pairs(protocol: Protocol, *, ignores_pauses: bool = False) -> tup
         return ()
     paused = () if ignores_pauses else [pause.kind for pause in protocol.clocks.pauses]
     clocks = [clock for clock in protocol.clocks.timers if clock.kind not in paused and _is_bounded(protocol, clock)]
+    clocks = [clock for clock in clocks if clock.index is None]
     pairs = [
         pair
         for promise, lease in permutations(clocks, 2)

@@ -105,7 +105,7 @@ def _list_candidates(setting: Setting, *, about_tokens: bool) -> Iterator[tuple[
             if variable.name.isidentifier():
                 cases.append((suffix, f" if {variable.name} is {value}", [*is_up, condition]))
     for suffix, remark, conditions in cases:
-        for timer in kind.timers:
+        for timer in (timer for timer in kind.timers if timer.index is None):
             premise = f"{' and '.join(conditions)} implies " if conditions else ""
             formula = f"forall each in {kind.name}: {premise}each.armed({timer.name})"
             yield f"{timer.name}_is_armed{suffix}", f'"the {timer.name} timer is running{remark}": {formula}'

@@ -378,7 +378,7 @@ def _iter_well_formedness_claims(setting: Setting) -> Iterator[StatePredicate]:
         yield StatePredicate(
             f"clock_of_{clock.kind}_{clock.timer}",
             f"the clock of a {clock.kind}'s {clock.timer} runs exactly while the timer is armed",
-            lambda view, c=clock: setting.every(c.kind, lambda p: encode_clock_matches_timer(view, c, p)),  # type: ignore[misc]
+            lambda view, c=clock: encode_clock_matches_timer(setting, view, c),  # type: ignore[misc]
         )
     yield from _iter_age_claims(setting)
     for message in setting.protocol.messages:

@@ -37,7 +37,10 @@ def list_timed_messages(protocol: Protocol, faults: tuple[ir.Fault, ...]) -> tup
         for message in protocol.messages
         if not any(_may_hold_back(fault, message) for fault in faults)
         for clock in clocks.timers
-        if clock.kind == message.sender and clock.shortest > delay and _is_reset_with(protocol, clock, message)
+        if clock.kind == message.sender
+        and clock.index is None
+        and clock.shortest > delay
+        and _is_reset_with(protocol, clock, message)
     )
 
 

@@ -112,9 +112,9 @@ def _enable_event(event: subjects.Event, sample: Sample, world: World, form: For
     me, clocks = sample.me, form.protocol.clocks
     assert me is not None
     timers = dict(world.processes[me].timers)
-    if event.sort == "timeout":
+    if (fired := event.name_fired_timer(sample)) is not None:
         clock = None if clocks is None else clocks.timer(me.kind, event.name)
-        timers[event.name] = 0 if clock is None else clock.shortest
+        timers[fired] = 0 if clock is None else clock.shortest
     ready = replace(world.processes[me], timers=timers, is_up=True, is_paused=False)
     world = world._replace(processes={**world.processes, me: ready})
     if event.sort == "message":

@@ -5,32 +5,50 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from functools import partial
+
 from oneleader.modelcheck.proof.trusted.encode import logic
 from oneleader.modelcheck.proof.trusted.encode.expressions import quantify_with_expansion
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting, View, fresh_variable
 from oneleader.modelcheck.proof.trusted.encode.transitions.flags import is_paused, may_receive
 from oneleader.modelcheck.proof.trusted.encode.transitions.units import Changes, IntermediateState
+from oneleader.spec.lowering.indexed_timers import name_armed_variable
 from oneleader.spec.protocol import Clocks, Message, PauseClock, TimerClock
+
+Place = tuple[logic.Term, ...]
+"""A process, followed by the index if its timer has one."""
 
 
 def has_run_long_enough(before: IntermediateState, kind: str, timer: str, process: logic.Term) -> logic.Term:
     """Return the formula that a timer has been armed for at least its shortest duration, if it has one."""
     clocks = before.setting.protocol.clocks
     clock = clocks.timer(kind, timer) if clocks is not None else None
-    if clock is None:
+    if clock is None or clock.index is not None:  # The handler of an indexed timer tests its elements.
         return logic.TRUE
-    count = _read_clock(before.view, clock, process)
+    count = _read_clock(before.view, clock, (process,))
     return logic.at_most(logic.number(clock.shortest, count.sort), count)
 
 
-def _read_clock(view: View, clock: TimerClock, process: logic.Term) -> logic.Term:
-    return view(f"{clock.kind}.{clock.variable}", (process,))
+def _read_clock(view: View, clock: TimerClock, place: Place) -> logic.Term:
+    return view(f"{clock.kind}.{clock.variable}", place)
 
 
-def encode_clock_matches_timer(view: View, clock: TimerClock, process: logic.Term) -> logic.Term:
-    """Return the formula that a timer's clock is non-negative exactly when the timer is armed."""
-    count = _read_clock(view, clock, process)
-    return logic.equal(view(f"{clock.kind}/armed/{clock.timer}", (process,)), logic.at_most(_zero(count), count))
+def _for_every_place(setting: Setting, clock: TimerClock, holds: Callable[[Place], logic.Term]) -> logic.Term:
+    if (index := clock.index) is None:
+        return setting.every(clock.kind, lambda p: holds((p,)))
+    return setting.every(clock.kind, lambda p: setting.every(index, lambda key: holds((p, key)), "key"))
+
+
+def encode_clock_matches_timer(setting: Setting, view: View, clock: TimerClock) -> logic.Term:
+    """Return the formula that a timer's clock is non-negative exactly when the timer is armed, in every process."""
+    flag = f"/armed/{clock.timer}" if clock.index is None else f".{name_armed_variable(clock.timer)}"
+
+    def matches(place: Place) -> logic.Term:
+        count = _read_clock(view, clock, place)
+        return logic.equal(view(clock.kind + flag, place), logic.at_most(_zero(count), count))
+
+    return _for_every_place(setting, clock, matches)
 
 
 def clock_symbols(setting: Setting) -> frozenset[str]:
@@ -64,8 +82,8 @@ def encode_tick(before: IntermediateState, clocks: Clocks) -> tuple[logic.Term, 
             guards.append(setting.every(pause.kind, lambda p, c=pause: _may_stay_paused(before, c, p)))  # type: ignore[misc]
             changes[f"{pause.kind}.{pause.lasted}"] = lambda a, c=pause: _advance_pause(before, c, a[0])  # type: ignore[misc]
     for clock in clocks.timers:
-        guards.append(setting.every(clock.kind, lambda p, c=clock: _may_wait(before, c, p)))  # type: ignore[misc]
-        changes[f"{clock.kind}.{clock.variable}"] = lambda a, c=clock: _advance_clock(before, c, a[0])  # type: ignore[misc]
+        guards.append(_for_every_place(setting, clock, partial(_may_wait, before, clock)))
+        changes[f"{clock.kind}.{clock.variable}"] = partial(_advance_clock, before, clock)
     if clocks.delay is not None:
         for message in setting.protocol.messages:
             guards.append(_may_stay_in_flight(before, message, clocks.delay))
@@ -85,14 +103,14 @@ def _advance_pause(before: IntermediateState, pause: PauseClock, process: logic.
     return logic.choice(is_paused(before, pause.kind, process), incremented, duration)
 
 
-def _may_wait(before: IntermediateState, clock: TimerClock, process: logic.Term) -> logic.Term:
-    count = _read_clock(before.view, clock, process)
+def _may_wait(before: IntermediateState, clock: TimerClock, place: Place) -> logic.Term:
+    count = _read_clock(before.view, clock, place)
     due = logic.at_most(logic.number(clock.longest, count.sort), count)
-    return logic.disjunction((logic.negation(due), is_paused(before, clock.kind, process)))
+    return logic.disjunction((logic.negation(due), is_paused(before, clock.kind, place[0])))
 
 
-def _advance_clock(before: IntermediateState, clock: TimerClock, process: logic.Term) -> logic.Term:
-    count = _read_clock(before.view, clock, process)
+def _advance_clock(before: IntermediateState, clock: TimerClock, place: Place) -> logic.Term:
+    count = _read_clock(before.view, clock, place)
     counts = logic.conjunction(
         (logic.at_most(_zero(count), count), logic.less(count, logic.number(clock.top, count.sort)))
     )
