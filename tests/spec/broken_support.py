@@ -73,6 +73,7 @@ FIXES: dict[str, Fix] = {
     "sentinel_mixes_epochs": (
         ("waiting and in_epoch == epoch:", "waiting and in_epoch == epoch and epoch == failover_epoch:"),
     ),
+    "session_trusted_too_long": (("reset trust                       #", "reset trust since asked           #"),),
     "split_vote_retried": (("    elif t == term and role == candidate:\n        stand()", ""),),
     "stale_candidate_wins": (("candidate if t > term:", "candidate if t > term and k >= stored:"),),
     "stale_vote_counted": (("if role == candidate:", "if role == candidate and t == term:"),),

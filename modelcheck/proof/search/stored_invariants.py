@@ -18,7 +18,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
 ELECTIONS = ("production", "raft", "prevote")
-LEASES = ("object_lease",)
+LEASES = ("object_lease", "session_queue")
 TEMPLATES = (*ELECTIONS, "production_register", *LEASES)
 """The specs that users copy and edit. Their invariants are also tried for a spec with another name."""
 
