@@ -96,6 +96,20 @@ def indent_with_tabs(source: str) -> str:
     )
 
 
+def tighten_commas(source: str) -> str:
+    """Remove the space after each comma to keep the wheel small. The text inside strings remains."""
+    lines = source.split("\n")
+    depth = 0
+    commas = []
+    for token in tokenize.generate_tokens(io.StringIO(source).readline):
+        depth += (token.type == tokenize.FSTRING_START) - (token.type == tokenize.FSTRING_END)
+        if token.exact_type == tokenize.COMMA and not depth:
+            commas.append(token.end)
+    for row, column in reversed(commas):
+        lines[row - 1] = lines[row - 1][:column] + lines[row - 1][column:].removeprefix(" ")
+    return "\n".join(lines)
+
+
 def collect_files(repository: Path) -> dict[str, str]:
     """Return the text of each file of the package, by its path."""
     sys.path.insert(0, str(repository))
@@ -118,7 +132,8 @@ def collect_files(repository: Path) -> dict[str, str]:
         is_interface = path.startswith("generated/") and path.endswith(("/__init__.py", "/testing.py"))
         if path.startswith(tuple(SOURCES)) and not (is_top or is_interface):
             is_public = path.startswith(DOCUMENTED) or (path in public and path.startswith("locks/"))
-            files[path] = indent_with_tabs(strip_docstrings(strip_comments(text), is_public=is_public))
+            stripped = indent_with_tabs(strip_docstrings(strip_comments(text), is_public=is_public))
+            files[path] = stripped if is_public else tighten_commas(stripped)
     return {path: text for path, text in files.items() if not path.startswith(OMITTED)}
 
 
