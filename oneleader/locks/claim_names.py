@@ -10,9 +10,9 @@ A call claims both, because a store may hold claims of either format. Format 1 s
 functions that differ in both their own names and those of their parameters share no claim. A call also reads the names
 that format 1 gave it before its last optional parameters were added.
 
-Neither format holds the classes of records and enum members. A call that has some also claims both names with the
-suffix `:CLASSES`, a digest of their names. It notes that digest in its claims without the suffix, which then keep out
-every call except one with another digest.
+Neither format holds the classes of records, dictionaries and enum members. A call that has some also claims both names
+with the suffix `:CLASSES`, a digest of their names. It notes that digest in its claims without the suffix, which then
+keep out every call except one with another digest.
 
 The value of `key` is claimed as `JOB:key:DIGEST`, so that it is never mistaken for the arguments of another call.
 """
@@ -185,7 +185,7 @@ def _list_fields(value: Any) -> Sequence[str] | None:
 
 
 def _list_classes(value: object) -> list[type]:
-    """Return the classes of the records, named tuples and enum members in a value, in the same order for equal ones."""
+    """Return the classes of the records, dictionaries and enum members in a value, in one order for equal ones."""
     own = [type(value)] if isinstance(value, Enum) or hasattr(value, "_fields") else []
     parts: Iterable[object] = ()
     if (fields := _list_fields(value)) is not None:
@@ -194,6 +194,7 @@ def _list_classes(value: object) -> list[type]:
     elif isinstance(value, list | tuple):
         parts = value
     elif isinstance(value, dict | set | frozenset):
+        own = [dict] if isinstance(value, dict) else []  # It has the same JSON as a record.
         parts = sorted(value.items() if isinstance(value, dict) else value, key=_compute_sort_key)
     return [*own, *(kind for part in parts for kind in _list_classes(part))]
 

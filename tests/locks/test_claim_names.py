@@ -116,8 +116,9 @@ def test_different_calls_have_different_names() -> None:
 
 def test_stored_names_do_not_change() -> None:
     names = name_call(lambda customer, details, currency="EUR": None, 7, {"é": [Decimal("1.50"), None], "due": NOON})
+    released = ["job:cb2f20ab6a0c92965fc210b7af029271", "job:2:ea904d6dbba74254f7b837eb68b1aa2c"]
     assert names[:2] == (
-        ["job:cb2f20ab6a0c92965fc210b7af029271", "job:2:ea904d6dbba74254f7b837eb68b1aa2c"],
+        [*released, *(f"{name}:576ebdfe968df256" for name in released)],
         ["job:bbb2b2cac0fad0f8d985257043d9f78a"],
     )
 
@@ -154,6 +155,8 @@ class Size(NamedTuple):
     ("first", "second"),
     [
         (User(7), Team(7)),
+        (User(7), {"id": 7}),
+        ([{"id": 7}], [User(7)]),
         (Point(7), Size(7)),
         (Enum("Plan", "FREE").FREE, Enum("Region", "EU").EU),
         ({"from": User(7), "to": Team(7)}, {"from": Team(7), "to": User(7)}),
@@ -174,9 +177,9 @@ def test_argument_is_not_mistaken_for_a_default_of_another_class(file_url: str) 
 
 
 def test_claims_without_classes_exclude_those_with_classes(file_url: str) -> None:
-    """A dictionary has the names that earlier releases gave to a record."""
+    """A tuple has the names that earlier releases gave to a named tuple."""
     bill = create_once(file_url)(lambda who: True)
-    assert [bill({"id": 7}), bill(User(7)), bill(User(8)), bill({"id": 8})] == [True, None, True, None]
+    assert [bill((7,)), bill(Point(7)), bill(Point(8)), bill((8,))] == [True, None, True, None]
 
 
 def test_class_may_move_but_two_of_one_name_are_rejected(file_url: str) -> None:
