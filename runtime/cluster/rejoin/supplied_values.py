@@ -7,7 +7,8 @@ if its votes do not depend on these values.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, Final
+from contextlib import suppress
+from typing import Any, Final, get_args
 
 import msgspec
 
@@ -15,6 +16,7 @@ from oneleader.runtime.cluster.rejoin.abstention import Abstainer
 from oneleader.runtime.cluster.rejoin.restored_values import convert_values
 from oneleader.runtime.persistence.storage import DurableStore, StorageError
 from oneleader.runtime.protocol.process import Name, Rejoining
+from oneleader.runtime.protocol.steps import Impossible
 from oneleader.runtime.replica.replica import Replica
 
 ROW: Final = "not supplied"
@@ -47,17 +49,38 @@ class SuppliedValues:
         self._set_missing(self._supplied)
 
     def _handle_input(self, name: str, arguments: tuple[Any, ...], is_taken: bool) -> None:
-        """Count an input that was taken, or that was disabled and names the value which the node has."""
+        """Count an input that was taken, or that was disabled and names or would set the value which the node has."""
 
         def supplies(variable: str) -> bool:
             return name in self._supplied[variable][1] and (
-                is_taken or getattr(self._replica.state, variable) in arguments
+                is_taken
+                or getattr(self._replica.state, variable) in arguments
+                or self._would_restore(name, arguments, variable)
             )
 
         try:
             self._set_missing(variable for variable in self.missing if not supplies(variable))
         except StorageError as error:
             self._replica.stop(error)
+
+    def _would_restore(self, name: str, arguments: tuple[Any, ...], variable: str) -> bool:
+        """Return whether an input would set a variable to its present value if it had another, as `unbench()` does."""
+        replica, allowed = self._replica, self._supplied[variable][0]
+        value = getattr(replica.state, variable)
+        kind = next(field.type for field in msgspec.structs.fields(replica.state) if field.name == variable)
+        if kind is bool:
+            others: Iterable[object] = (not value,)
+        elif kind is int:
+            others = (other for other in (value - 1, value + 1) if allowed is None or other in allowed)
+        else:
+            others = (word for word in get_args(kind) if isinstance(word, str))
+        for other in others:
+            state = msgspec.structs.replace(replica.state, **{variable: other})
+            with suppress(Impossible):
+                step = replica.process.inputs[name](replica.me, replica.everyone, state, *arguments)
+                if step is not None and getattr(step.state, variable) == value:
+                    return True
+        return False
 
     def confirm(self, members: Iterable[Name], values: Mapping[str, object]) -> None:
         """Store a value for every missing variable. May raise `ValueError` or `StorageError`."""

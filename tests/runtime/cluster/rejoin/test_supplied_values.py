@@ -42,6 +42,22 @@ def test_node_votes_but_does_not_lead_even_after_a_restart(follow):
     follow(procedure, FLAGS)
 
 
+def test_disabled_input_supplies_the_value_that_it_would_set(follow):
+    variables = "    durable output benched: bool = false\n    durable output site: near | far = near\n"
+    inputs = (
+        "input bench() if role == leader:\n    benched := true\n\ninput unbench() if benched:\n    benched := false\n\n"
+        "input leave() if site == near:\n    site := far\n\ninput come_back() if site == far:\n    site := near\n"
+    )
+
+    async def procedure(hosts):
+        *_, lost = await lose_disk(hosts)
+        node = hosts.nodes[lost]
+        for name, missing in (("bench", ("benched", "site")), ("unbench", ("site",)), ("come_back", ())):
+            assert (node.ask(name), node.status().unrestored) == (False, missing)
+
+    follow(procedure, ((VOTED_FOR, VOTED_FOR + variables), (FAULTS, f"{FAULTS}\n{inputs}")))
+
+
 def test_inputs_and_a_confirmation_supply_the_values(follow):
     async def procedure(hosts):
         leader, _, lost = await lose_disk(hosts)
