@@ -128,7 +128,8 @@ def _describe_operation(evidence: Evidence, deployment: Deployment) -> Iterator[
         yield build_row("wanted-members", ", ".join(settings.wanted_members), Coverage.PARTIAL, "wanted_members")
     floor = _mark_default(str(deployment.tokens_above), settings.tokens_above)
     if deployment.is_clock_covered:
-        yield build_row("tokens-above", floor, Coverage.FULL, "clock_tokens")
+        reason = "clock_offset" if deployment.adds_offset else "clock_tokens"
+        yield build_row("tokens-above", floor, Coverage.FULL, reason)
     elif deployment.tokens_above == "clock" and settings.tokens_above is None:
         yield build_row("tokens-above", floor, Coverage.PARTIAL, "clock_start")
     elif deployment.tokens_above:

@@ -70,6 +70,7 @@ class Deployment:
         bootstrap: The value of that setting which applies, or None if the nodes have no state to lose.
         tokens_above: The value of that setting which applies.
         shifts_terms: Whether the spec's steps are the same at any term, so that the first one does not matter.
+        adds_offset: Whether the nodes leave the spec's state alone, and add `tokens_above` to its tokens.
     """
 
     settings: NodeSettings
@@ -81,11 +82,12 @@ class Deployment:
     bootstrap: str | None
     tokens_above: int | str
     shifts_terms: bool
+    adds_offset: bool
 
     @property
     def is_clock_covered(self) -> bool:
         """Whether the first token comes from the clock, and the results hold for it as they do for a small one."""
-        return self.tokens_above == "clock" and self.shifts_terms
+        return self.tokens_above == "clock" and (self.shifts_terms or self.adds_offset)
 
 
 def read_node_settings(path: Path) -> NodeSettings:
@@ -166,6 +168,7 @@ def resolve_deployment(
         validated.config.bootstrap,
         validated.config.tokens_above or 0,
         any(process.shifts_terms for process in kinds.values()),
+        validated.adds_offset,
     )
 
 

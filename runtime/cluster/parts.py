@@ -19,6 +19,7 @@ from oneleader.runtime.protocol.notes import (
     Answer,
     ClusterNote,
     Departures,
+    Offset,
     Query,
     Question,
     Report,
@@ -132,7 +133,8 @@ class ClusterParts:
 
     def list_greetings(self) -> tuple[bytes, ...]:
         """Return the notes about states that a peer must get before any message."""
-        return self.registry.greeting(), *self.ages.greetings()
+        offset = () if self.admission is None else self.admission.list_greetings()
+        return self.registry.greeting(), *self.ages.greetings(), *offset
 
     def handle_note(self, sender: Name, note: ClusterNote) -> None:
         """Pass a note to the parts that act on it. Notes arrive only after `meet_peers`."""
@@ -145,6 +147,8 @@ class ClusterParts:
                 self.ages.handle_note(sender, note)
             case Query() | Report():
                 self.admission.handle_note(sender, note)
+            case Offset(offset):
+                self.admission.learn_offset(offset)
             case Question() | Answer():
                 if self.rejoiner is not None and self.admission.dispute is None:  # Rejoining would end the suspension.
                     self.rejoiner.handle_note(sender, note)

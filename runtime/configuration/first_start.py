@@ -21,7 +21,9 @@ def choose_first_start(config: Config, kinds: Mapping[str, Process[Any, Any]]) -
     has_state = config.coordination is None and keeps_state(kinds)
     floor = config.tokens_above
     if floor is None:
-        floor = "clock" if has_state and can_start_from_clock(kinds) else 0
+        # An offset keeps a cluster from going back to 0.10.0, which is a needless cost if its state may vanish.
+        adds_clock = not can_skip_terms(kinds) and config.bootstrap != "disposable"
+        floor = "clock" if has_state and (can_start_from_clock(kinds) or adds_clock) else 0
     bootstrap = config.bootstrap
     if has_state and _has_data(kinds) and bootstrap != "disposable":
         bootstrap = "command"
@@ -43,6 +45,7 @@ def lacks_floor(asked: Config, chosen: Config, kinds: Mapping[str, Process[Any, 
 
 
 def can_skip_terms(kinds: Mapping[str, Process[Any, Any]]) -> bool:
+    """Return whether a new cluster can raise its term. Any other adds an offset to its tokens."""
     return any(process.rejoining or process.skipping for process in kinds.values())
 
 
@@ -69,10 +72,10 @@ def _stores_data(process: Process[Any, Any]) -> bool:
 
 def _validate_first_start(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> None:
     """Raise `ConfigError` if `tokens-above` or `bootstrap` could have no effect."""
-    if config.tokens_above and (config.coordination is not None or not can_skip_terms(kinds)):
+    if config.tokens_above and (config.coordination is not None or not (keeps_state(kinds) or can_skip_terms(kinds))):
         raise ConfigError(
-            f"tokens-above: nodes of {next(iter(kinds.values())).protocol} cannot skip terms, which needs a token that "
-            "is a durable term. Remove this setting. If you are starting over, reset your fences instead"
+            "tokens-above: this setting needs [members] with durable variables. Remove it. If you are starting over, "
+            "reset your fences instead"
         )
     if config.bootstrap is None:
         return

@@ -57,6 +57,8 @@ class Settings(msgspec.Struct, frozen=True):
     evidence: str = ""
     """What the build of the package has established for a cluster of this size, in words."""
     origin: Origin = Origin()
+    adds_offset: bool = False
+    """Whether a new cluster reaches `tokens-above` by an offset, because its spec has no term to raise."""
     lacks_floor: bool = False
     """Whether `init` needs `--tokens-above`, because neither the clock nor a setting gives the first token."""
     asks_for_all: bool = False

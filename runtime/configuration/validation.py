@@ -11,7 +11,12 @@ import msgspec
 
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.runtime.configuration.exclusion import count_clients, require_exclusion, require_scope, warn_if_unchecked
-from oneleader.runtime.configuration.first_start import choose_first_start, lacks_floor, warn_about_first_start
+from oneleader.runtime.configuration.first_start import (
+    can_skip_terms,
+    choose_first_start,
+    lacks_floor,
+    warn_about_first_start,
+)
 from oneleader.runtime.configuration.given import bind_given, check_assumptions, parse_given
 from oneleader.runtime.configuration.lock_client import can_use_lock_service, validate_client_config
 from oneleader.runtime.configuration.member_names import HostName, number_changing_members, number_members, parse_name
@@ -113,6 +118,7 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
         actions=actions,
         old_given=old_given,
         evidence=evidence,
+        adds_offset=not can_skip_terms(kinds),
         lacks_floor=lacks_floor(asked, config, kinds),
         asks_for_all=asked.bootstrap is not None,
     )

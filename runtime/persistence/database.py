@@ -38,7 +38,10 @@ from oneleader.runtime.persistence.rows import FIELD, CorruptRowsError, Row, bui
 CLOSED_FORMAT: Final = 2
 """The format version of a closed file. Version 1 identified a spec by the hash of its source text."""
 OPEN_FORMAT: Final = 3
-READABLE_FORMATS: Final = (1, CLOSED_FORMAT, OPEN_FORMAT)
+OFFSET_ROW: Final = "token offset"
+WITH_OFFSET: Final = {CLOSED_FORMAT: 4, OPEN_FORMAT: 5}
+"""The formats of a file with `OFFSET_ROW`. They keep out the releases that would ignore it, and lower the tokens."""
+READABLE_FORMATS: Final = (1, CLOSED_FORMAT, OPEN_FORMAT, *WITH_OFFSET.values())
 APPLICATION_ID: Final = 0x4F4E4C44
 """The application ID in the SQLite header that marks a state file."""
 WAL_READ_VERSION: Final = 2
@@ -65,6 +68,7 @@ class FieldWriter:
     def __init__(self, connection: sqlite3.Connection, identity: Sequence[Row]) -> None:
         self._connection, self._identity = connection, identity
         self._layout: CopyLayout | None = None
+        self._has_offset = False
         self._next_number = SLOTS
         self._copies = bytearray()
         """What the blob has to contain."""
@@ -72,7 +76,8 @@ class FieldWriter:
     def write(self, fields: Mapping[str, bytes]) -> None:
         """Replace all fields atomically. This takes one sync, except the first time and if they need more room."""
         encoded = encode_fields(fields)
-        if self._layout is None or not self._layout.can_hold(encoded):
+        had_offset, self._has_offset = self._has_offset, OFFSET_ROW in fields
+        if self._layout is None or not self._layout.can_hold(encoded) or self._has_offset != had_offset:
             self._create_copies(encoded)
             return
         copy = self._layout.build_copy(self._next_number, encoded)
@@ -100,6 +105,7 @@ class FieldWriter:
     def convert_to_rows(self, fields: Mapping[str, bytes]) -> None:
         """Give the file the format of a closed one."""
         self._layout = None
+        self._has_offset = OFFSET_ROW in fields
         with self._rewrite(CLOSED_FORMAT, [*self._identity, *build_field_rows(fields)]):
             pass
 
@@ -122,7 +128,7 @@ class FieldWriter:
         """Replace the contents of the file with `rows` and with what the `with` block adds, using the journal."""
         _enable_journal(self._connection)
         self._connection.execute("BEGIN IMMEDIATE")
-        self._connection.execute(f"PRAGMA user_version = {version}")
+        self._connection.execute(f"PRAGMA user_version = {WITH_OFFSET[version] if self._has_offset else version}")
         self._connection.execute("DROP TABLE IF EXISTS copies")
         self._connection.execute("DELETE FROM kept")
         _insert_rows(self._connection, rows)
@@ -220,7 +226,7 @@ def sync_directory(path: Path) -> None:
 def read_state(path: Path, connection: sqlite3.Connection) -> tuple[Mapping[str, str], dict[str, bytes]]:
     """Return the stored identity and the fields. May raise `ForeignStateError` or `StorageError`."""
     with translate_read_errors(path):
-        has_copies = _check_file_format(path, connection) == OPEN_FORMAT
+        has_copies = _check_file_format(path, connection)
         rows = connection.execute("SELECT part, name, value, checksum FROM kept").fetchall()
         copies = connection.execute("SELECT data FROM copies").fetchone() if has_copies else None
     try:
@@ -234,8 +240,8 @@ def read_state(path: Path, connection: sqlite3.Connection) -> tuple[Mapping[str,
     return stored_identity, fields
 
 
-def _check_file_format(path: Path, connection: sqlite3.Connection) -> int:
-    """Return the format version, or raise `ForeignStateError` if the file does not have that format."""
+def _check_file_format(path: Path, connection: sqlite3.Connection) -> bool:
+    """Return whether the fields are in a blob. Raise `ForeignStateError` if the file does not have its format."""
     (application,) = connection.execute("PRAGMA application_id").fetchone()
     if application != APPLICATION_ID:
         raise ForeignStateError(
@@ -246,14 +252,15 @@ def _check_file_format(path: Path, connection: sqlite3.Connection) -> int:
     if version not in READABLE_FORMATS:
         raise ForeignStateError(
             f"{path} has format version {version}, but this runtime reads only versions up to "
-            f"{OPEN_FORMAT}.\nStart the node with the package that wrote the file, or with a newer "
+            f"{max(READABLE_FORMATS)}.\nStart the node with the package that wrote the file, or with a newer "
             f"one.\n{KEEP_FILE}"
         )
     (mode,) = connection.execute("PRAGMA journal_mode").fetchone()
     tables = connection.execute("SELECT sql FROM sqlite_master").fetchall()
-    if mode == "wal" or set(tables) != ({(TABLE,), (COPIES_TABLE,)} if version == OPEN_FORMAT else {(TABLE,)}):
+    has_copies = version in (OPEN_FORMAT, WITH_OFFSET[OPEN_FORMAT])
+    if mode == "wal" or set(tables) != ({(TABLE,), (COPIES_TABLE,)} if has_copies else {(TABLE,)}):
         raise ForeignStateError(describe_corruption(path, "its header or its tables have been altered"))
     problems = [problem for (problem,) in connection.execute("PRAGMA integrity_check").fetchall()]
     if problems != ["ok"]:
         raise ForeignStateError(describe_corruption(path, f"SQLite reports: {'; '.join(problems)}"))
-    return int(version)
+    return has_copies

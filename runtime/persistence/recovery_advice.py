@@ -31,7 +31,6 @@ class Recovery:
     restored: tuple[str, ...] = ()
     """The variables whose confirmed values let the node rejoin."""
     members_change: bool = False
-    skips_terms: bool = False
     has_register: bool = False
     follows_clock: bool = False
     """Whether a new cluster takes its tokens from the clock."""
@@ -68,9 +67,7 @@ def advise_on_lost_state(node: Name | None = None, recovery: Recovery | None = N
     start_over = "If the state is lost, start over: stop all nodes, and move every state file and `-journal` file away."
     if recovery.follows_clock:
         return start_over
-    if recovery.skips_terms:
-        return f"{start_over}\nRaise `tokens-above` before you start them. Omitting it would reset the fencing tokens."
-    return f"{start_over}\nThat may reset the fencing tokens, so reset your fences too."
+    return f"{start_over}\nRaise `tokens-above` before you start them. Omitting it would reset the fencing tokens."
 
 
 def advise_on_cluster_name(configured: str, stored: str) -> str:

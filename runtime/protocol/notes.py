@@ -131,6 +131,12 @@ class Founding(msgspec.Struct, frozen=True, array_like=True):
     floor: int = 0
 
 
+class Offset(msgspec.Struct, frozen=True, array_like=True, tag="token offset"):
+    """The cluster's `Report.offset`, for a node that has not founded it. It precedes the sender's messages."""
+
+    offset: int
+
+
 class Query(msgspec.Struct, frozen=True, array_like=True, tag="bootstrap query"):
     """A request for a `Report`."""
 
@@ -153,6 +159,8 @@ class Report(msgspec.Struct, frozen=True, array_like=True, tag="bootstrap report
     floor: int | None = 0
     """The term to which the running cluster has raised its members, or None if the sender does not know it."""
     grants_locks: bool = False
+    offset: int = 0
+    """What the nodes of `founding` add to the spec's tokens. It replaces the floor if the spec has no term to raise."""
 
 
 class Question(msgspec.Struct, frozen=True, array_like=True, tag="rejoin question"):
@@ -320,7 +328,7 @@ class HealthReport(msgspec.Struct, frozen=True, array_like=True, tag="health rep
 
 
 LeaseNote = Ask | Grant | Release | Extension | Inquiry
-ClusterNote = States | Age | RollbackNote | Query | Report | Question | Answer | Departures
+ClusterNote = States | Age | RollbackNote | Query | Report | Offset | Question | Answer | Departures
 MembershipNote = ChangeRequest | ChangeConfirmation | Probe | AddressBook | FounderAddresses
 LeadershipNote = LeaderNote | FollowerNote | MoveRequest | HandoverNote | RefusalNote
 HealthNote = WithdrawalNote | HealthQuery | HealthReport

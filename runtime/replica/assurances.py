@@ -8,15 +8,21 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Final
 
+import msgspec
+
 from oneleader.runtime.base.clock import Clock
+from oneleader.runtime.persistence.storage import DurableStore, StorageError
 from oneleader.runtime.replica.lease.confirmation import NEVER
 
 DEFAULT_ASSURANCE_SECONDS: Final = 1.0
 """What a caller gets unless it asks for another time. Every hand-over may have to wait this long."""
 STEPS_PER_SECOND: Final = 10_000
 """The resolution of an assurance."""
+ROW: Final = "assures for"
+"""The stored field with the most seconds that an assurance can outlast a crash. The lease layer has its own."""
 
 
 class Assurances:
@@ -37,6 +43,37 @@ class Assurances:
         self._held: list[Callable[[], object]] = []
         self._holds = 0
         self._end_block: Callable[[], None] | None = None
+        self._store: DurableStore | None = None
+        self._longest_seconds = self._stored_seconds = 0.0
+
+    def keep_across_crashes(self, store: DurableStore, longest_seconds: float) -> None:
+        """Honor the assurances of a run that has crashed, in a spec whose next run may get the same lease back."""
+        self._store = store
+        self._longest_seconds = longest_seconds
+        if (stored := store.load().get(ROW)) is not None:
+            self._stored_seconds = msgspec.msgpack.decode(stored, type=float)
+            self._until = self._loop.time() + self._stored_seconds
+
+    def expect(self) -> bool:
+        """Make a run after a crash wait out this run's assurances. Return whether that needs a write."""
+        return self._record(max(self._longest_seconds, self._stored_seconds))
+
+    def close(self) -> None:
+        """Spare the next run its wait if every assurance has passed. Call this once the process has been closed."""
+        if not self.measure_wait():
+            self._record(0.0)
+
+    def _record(self, seconds: float) -> bool:
+        if self._store is None or seconds == self._stored_seconds:
+            return False
+        with suppress(StorageError):  # The node stops when it learns of the failure.
+            self._store.store({ROW: msgspec.msgpack.encode(seconds)})
+        self._stored_seconds = seconds
+        return True
+
+    def begin_leadership(self) -> None:
+        """Bind a new leadership to any assurance that an earlier run has given."""
+        self._is_binding |= self._store is not None and self.measure_wait() > 0
 
     def give(self, wanted_seconds: float = DEFAULT_ASSURANCE_SECONDS) -> float:
         """Return the seconds, up to `wanted_seconds`, for which no successor will act.

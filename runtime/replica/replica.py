@@ -73,6 +73,8 @@ class Replica:
         self.on_request: Callable[[str, tuple[Any, ...], bool], None] = lambda *_: None
         """Called with the name and the arguments of a request, and whether its step was enabled."""
         self._token: int | None = None
+        self.token_offset = 0
+        """What is added to the spec's token wherever the node shows it."""
         self.turned: tuple[str, str, Name | None] = ("start", "", None)
         """The event, name and sender (as in `TakenStep`) of the step that last changed leadership."""
         self.away = False
@@ -136,7 +138,8 @@ class Replica:
 
         The process may have been deposed without knowing it yet.
         """
-        return None if self.failure is not None else self._token
+        token = self._token
+        return None if self.failure is not None or token is None else token + self.token_offset
 
     @property
     def is_exclusive(self) -> bool:
@@ -522,6 +525,8 @@ class Replica:
         self._token = token
         if token is None:
             self.assurances.end_leadership()
+        else:
+            self.assurances.begin_leadership()
         try:
             self._world.changed()
         finally:

@@ -23,7 +23,6 @@ def find_recovery(settings: Settings, process: Process[Any, Any]) -> Recovery:
         restored=rejoining.list_requested() if rejoining and _is_rejoining_proved(settings, process) else (),
         has_register=find_restorable_layout(process) is not None,
         members_change=process.founders is not None,
-        skips_terms=(rejoining or process.skipping) is not None,
         follows_clock=settings.config.tokens_above == "clock",
     )
 

@@ -81,11 +81,16 @@ async def stream_snapshots(node: Node, writer: asyncio.StreamWriter, interval: f
     writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, SEND_BUFFER_BYTES)
     async with contextlib.aclosing(node.feeds[0].watch_async(interval)) as snapshots:
         async for snapshot in snapshots:
-            if interval is not None and (lease := node.replica.lease) is not None and lease.expect_assurances():
+            if interval is not None and _expect_assurances(node):
                 await node.disk.flush()
             fields = vars(snapshot) if interval is None else _add_expiry(node, vars(snapshot), interval)
             writer.write(msgspec.json.encode(convert_to_json(fields)) + b"\n")
             await writer.drain()
+
+
+def _expect_assurances(node: Node) -> bool:
+    lease = node.replica.lease
+    return node.replica.assurances.expect() or (lease is not None and lease.expect_assurances())
 
 
 def _add_expiry(node: Node, snapshot: Mapping[str, object], interval: float) -> dict[str, object]:

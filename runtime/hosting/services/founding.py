@@ -62,8 +62,6 @@ def _check_floor(node: Node, floor: int | None, *, is_new: bool) -> None:
             f"{process.protocol} cannot take its tokens from the clock, so `init` needs `--tokens-above NUMBER`. Pass "
             "0 if this cluster has never run, and otherwise a number well above its highest token"
         )
-    if floor and not (process.rejoining or process.skipping):
-        raise InitRefusedError(f"--tokens-above: nodes of {process.protocol} cannot skip terms; reset your fences")
     if floor is not None and not 0 <= floor <= highest:
         raise InitRefusedError(f"--tokens-above: invalid value {floor}; expected a number from 0 to {highest}")
 

@@ -134,7 +134,7 @@ class Register:
         async with contextlib.aclosing(self._node.feeds[0].watch_async(RECHECK_SECONDS)) as snapshots:
             async for snapshot in snapshots:
                 outputs = snapshot.outputs
-                if outputs[f"{COMMITTED}_term"] == token and outputs[f"{COMMITTED}_version"] >= version:
+                if self._is_committed_with(token, outputs) and outputs[f"{COMMITTED}_version"] >= version:
                     return
                 if self._node.token() != token:
                     break
@@ -148,9 +148,13 @@ class Register:
                     outputs = snapshot.outputs
                     if self._node.token() != token:
                         break
-                    if outputs[f"{COMMITTED}_term"] == token and accepts(outputs[f"{COMMITTED}_version"]):
+                    if self._is_committed_with(token, outputs) and accepts(outputs[f"{COMMITTED}_version"]):
                         return outputs
         raise await self._prepare_refusal(token)
+
+    def _is_committed_with(self, token: int | None, outputs: Mapping[str, Any]) -> bool:
+        term: int = outputs[f"{COMMITTED}_term"]
+        return term + self._node.replica.token_offset == token
 
     async def _prepare_refusal(self, token: int | None) -> RegisterError:
         detail = "" if token is None else f" with token {token}"

@@ -168,7 +168,8 @@ class Handover:
             with contextlib.suppress(Impossible):  # The real step reports this.
                 for peer in replica.everyone[process.kind] - {replica.me}:
                     if step := process.inputs[TRANSFER](replica.me, replica.everyone, replica.state, peer):
-                        return process.leader(replica.me, replica.everyone, step.state) == replica.token
+                        before = process.leader(replica.me, replica.everyone, replica.state)
+                        return process.leader(replica.me, replica.everyone, step.state) == before
         return False
 
     def may_be_gradual(self) -> bool:

@@ -37,6 +37,8 @@ async def leave_cluster(
     finally:
         if lease is None:
             await _wait_out(replica.assurances)
+            if is_healthy:
+                replica.assurances.close()
         else:
             lease.end_session()
             try:

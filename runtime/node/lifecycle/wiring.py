@@ -125,6 +125,11 @@ class Wiring:
         cluster.attach(self.replica)
         self._refusals: HandoverRefusals | None = None
         if isinstance(self.transport, TcpTransport):
+            # An outside lock service needs none of this, because it takes each run for another client.
+            if tuned.until is not None and not self.replica.is_exclusive:
+                self.replica.assurances.keep_across_crashes(cluster.ages, tuned.timers[tuned.until].longest)
+                if settings.config.http is not None:
+                    self.replica.assurances.expect()
             if self._uses_hints():
                 self._refusals = HandoverRefusals(self.replica, self.transport)
             surroundings = Surroundings(self.transport, world.loop, random, time.time_ns)
@@ -210,6 +215,7 @@ class Wiring:
                 | notes.RollbackNote()
                 | notes.Query()
                 | notes.Report()
+                | notes.Offset()
                 | notes.Question()
                 | notes.Answer()
                 | notes.Departures()

@@ -10,7 +10,7 @@ import pytest
 from oneleader.generated.lease import Election
 from oneleader.generated.lease.client import PROCESS as LEASE
 from oneleader.generated.production.node import PROCESS as PRODUCTION
-from oneleader.runtime.configuration.reading import Config, settings_of
+from oneleader.runtime.configuration.reading import Config, load_settings, settings_of
 from oneleader.runtime.hosting.http import serving
 from oneleader.runtime.hosting.services.control import serve_control
 from oneleader.runtime.hosting.services.control_socket import connect_to_node
@@ -19,6 +19,8 @@ from oneleader.runtime.node.leadership.withdrawal import Cause
 from oneleader.runtime.persistence.storage import StorageError
 from oneleader.runtime.protocol.notes import Inquiry
 from oneleader.runtime.replica.lease.layer import LeaseLayer
+from oneleader.runtime.testing import simulation
+from oneleader.runtime.testing.cluster import BaseCluster
 from tests.runtime.hosting.http_support import ANYWHERE, ask, said
 from tests.support.founding import found
 from tests.support.idle_clock import run_on_idle_clock
@@ -167,3 +169,27 @@ def test_restart_after_a_crash_releases_the_grants_at_once_only_if_nobody_watche
             assert released[0] >= due
 
     run_on_idle_clock(run())
+
+
+@pytest.mark.parametrize(("http", "has_crashed"), [(True, True), (True, False), (False, True)])
+def test_client_that_gets_its_lock_back_after_a_crash_keeps_it_for_the_earlier_answers(http, has_crashed, monkeypatch):
+    def load(keys, *arguments):
+        return load_settings(keys | ({"http": "127.0.0.1:9"} if http else {}), *arguments)
+
+    monkeypatch.setattr(simulation, "load_settings", load)
+    names = ("client1", "lock_service1", "storage1")
+    with type("Cluster", (BaseCluster,), {"processes": Election.processes})(names) as cluster:
+        nodes = cluster._simulation._nodes
+
+        client, server = nodes["client1"], nodes["lock_service1"].replica
+        cluster.wait_until(client.token)
+        if not has_crashed:
+            cluster._simulation._loop.call_soon_threadsafe(client.machine._stop.set)
+            cluster.wait_until(lambda: not client.machine.is_running)
+        cluster.restart("client1")
+        restarted_at = client.loop.time()
+        token = cluster.wait_until(client.token)
+        client.run(client.resign)
+        cluster.wait_until(lambda: server.state.holder is None or server.state.last_token > token)
+        has_waited = client.loop.time() - restarted_at >= LEASE.timers["deadline"].longest - 0.1
+        assert has_waited == (http and has_crashed)

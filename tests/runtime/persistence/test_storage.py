@@ -214,8 +214,8 @@ def test_state_adopts_new_identity_of_compatible_spec(stored: Path) -> None:
 
 
 def test_a_newer_format_is_refused(stored: Path) -> None:
-    execute(stored / STATE, "PRAGMA user_version = 4")
-    with pytest.raises(ForeignStateError, match=r"format version 4, but this runtime reads only versions up to 3"):
+    execute(stored / STATE, "PRAGMA user_version = 6")
+    with pytest.raises(ForeignStateError, match=r"format version 6, but this runtime reads only versions up to 5"):
         Storage.open(stored / STATE, IDENTITY)
 
 

@@ -170,8 +170,7 @@ def test_check_works_while_the_state_is_in_use(state: Path) -> None:
         (None, "`members replace node2 "),
         (Recovery(members_change=True), "`members replace node2 "),
         (Recovery(("lsn",)), "`confirm-restored CONFIG lsn=VALUE`"),
-        (Recovery(skips_terms=True), "`tokens-above`"),
-        (Recovery(), "reset your fences"),
+        (Recovery(), "`tokens-above`"),
     ],
 )
 def test_advice_names_a_remedy_that_keeps_the_spec(recovery: Recovery | None, remedy: str) -> None:
