@@ -16,6 +16,8 @@ PROVED = ("lease", "lock_service", "prevote", "priority", "production", "product
 """The specs that users deploy unedited. Each is safe for any number of processes that restart and lose messages."""
 PROVED_IN_PART = ("production_members",)
 """Those of which only the standard properties are proved for any number."""
+PROVED_WITHOUT_TIME = ("client_go", "kubernetes_lease", "patroni")
+"""The models that keep leaders apart only within their `delay`, but have one leader per term for any number."""
 DESCRIPTION = re.compile(r'^protocol \w+\n\s*"(.*)"$', re.MULTILINE)
 
 

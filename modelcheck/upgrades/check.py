@@ -131,6 +131,8 @@ class Upgrade:
     """Such a cluster for each size that the searches have left out, because the user has chosen others."""
     unaccepted: tuple[str, ...] = ()
     """The durable variables whose stored values an upgraded node discards, although the user has not named them."""
+    is_new_undecided: bool = False
+    """Whether the `obstacle` is that the safety of the new spec alone is neither proved nor checked."""
     problem_of_new: str = ""
     """A violation that the checks of the new spec alone have found, and the command that shows it."""
     smaller: Upgrade | None = None
@@ -186,7 +188,7 @@ class Upgrade:
             return Answer.UNKNOWN if get_violated_property(self.violated_scenario) in shared else Answer.VIOLATED
         if self.violated_scenario is not None or self.disjoint_quorums:
             return Answer.VIOLATED
-        is_proved = self.proof is None or not self.proof.reason
+        is_proved = (self.proof is None or not self.proof.reason) and not self.is_new_undecided
         return (
             Answer.HOLDS
             if is_proved and all(result.answer is Answer.HOLDS for result in self.scenarios)

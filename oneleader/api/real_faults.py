@@ -78,6 +78,19 @@ def list_exclusions(protocol: Protocol) -> list[str]:
     return [] if leader is None or not protocol.timed else list(find_exclusions(protocol, leader, PAUSES))
 
 
+def list_lease_claims(protocol: Protocol) -> list[str]:
+    """Return `list_exclusions`, and the other properties that a node gives up with them.
+
+    A property that excludes pauses relies on timely steps, as one leader at a time does. A spec with `confirmed by`
+    keeps these, because its nodes start without `exclusive = false`.
+    """
+    exclusions = list_exclusions(protocol)
+    if not exclusions or protocol.leader is None or protocol.leader.confirmed_by is not None:
+        return exclusions
+    safety = (claim for claim in protocol.properties if claim.kind in (PropertyKind.SAFETY, PropertyKind.STEP))
+    return list(dict.fromkeys((*exclusions, *(claim.name for claim in safety if FaultKind.PAUSE in claim.without))))
+
+
 def omit_claims(protocol: Protocol, names: Collection[str]) -> Protocol:
     """Return the spec without some properties, under another file name.
 

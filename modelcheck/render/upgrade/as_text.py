@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import assert_never
 
 from oneleader.modelcheck.base.words import join_words
@@ -89,7 +90,8 @@ def state_answer(upgrade: Upgrade, old: str, new: str) -> str:
         answer += f"; there was time to check only {describe_bounds(upgrade.rolling.decisive.model)}"
     elif upgrade.answer is Answer.HOLDS:
         answer += f" ({describe_evidence(upgrade.scenarios[-1])})"
-    limit = "; this is about the specs only, because no package can be generated" if upgrade.obstacle else ""
+    is_limited = upgrade.obstacle and not upgrade.is_new_undecided
+    limit = "; this is about the specs only, because no package can be generated" if is_limited else ""
     losses = describe_discarded(upgrade.rolling.mixed.succession, has_rollback=upgrade.back is not None)
     return f"{old} -> {new}: {answer}{format_condition(needs)}{limit}{losses and '; '}{losses}"
 
@@ -103,6 +105,8 @@ def _describe_answer(upgrade: Upgrade, old: str, new: str) -> str:
         name = name_property(get_violated_property(upgrade.violated_scenario))
         cause = f"{name} is violated, but the search of {old} alone did not finish, so the upgrade may not be the cause"
         return f"unknown ({cause})" if upgrade.answer is Answer.UNKNOWN else cause
+    if upgrade.is_new_undecided and replace(upgrade, is_new_undecided=False).answer is Answer.HOLDS:
+        return f"unknown (the safety of {new} alone is not decided)"
     return RESTART_ANSWERS[upgrade.answer] if upgrade.is_restart_only else format_answer(upgrade, old, new)
 
 

@@ -114,11 +114,16 @@ def _check_upgrade(
     world = replace(world, sizes=resolve_deployed_sizes(new, request.nodes))
     obstacle = _find_obstacle(change)
     problem = ""
+    is_undecided = False
+    vetting_run = options.run.take_share(VETTING_SHARE)
     with exit_on_error():
         try:
-            problem = _find_own_problem(new, request, options.run.take_share(VETTING_SHARE))
+            problem = _find_own_problem(new, request, vetting_run)
         except InputError as error:
             obstacle = obstacle or error.message
+        except UndecidedSpecError as error:
+            is_undecided = not obstacle
+            obstacle = obstacle or str(error)
     if obstacle:
         print_warnings([f"no package can be generated for this upgrade: {obstacle}"])
     with exit_on_error():
@@ -140,8 +145,11 @@ def _check_upgrade(
             on_scenario=context.report,
         )
         result = exit_if_incompatible(lambda: check_smallest_first(check, (old, new), world, options.run))
-        result = replace(result, obstacle=obstacle, unaccepted=unaccepted, problem_of_new=problem)
-        is_out_of_time = (result.answer is Answer.UNKNOWN or result.is_cause_open) and options.run.is_expired
+        result = replace(
+            result, obstacle=obstacle, unaccepted=unaccepted, problem_of_new=problem, is_new_undecided=is_undecided
+        )
+        is_expired = options.run.is_expired or (is_undecided and vetting_run.is_expired)
+        is_out_of_time = (result.answer is Answer.UNKNOWN or result.is_cause_open) and is_expired
         continuation = _format_continuation(request) if is_out_of_time else ""
         if request.prove and result.answer is Answer.HOLDS:
             context.keep("upgrade", "the upgrade is safe within the bounds, but it is not proved")
@@ -216,22 +224,27 @@ def list_unaccepted(change: SpecChange, accepted: Sequence[str]) -> tuple[str, .
 
 
 def _find_own_problem(new: Protocol, request: UpgradeOptions, context: RunContext) -> str:
-    """Return the violation for which `bundle` would refuse the new spec, if any. Raises InputError."""
+    """Return the violation for which `bundle` would refuse the new spec, if any.
+
+    Raises:
+        InputError: A check of the new spec cannot run.
+        UndecidedSpecError: `bundle` would refuse the spec because its safety is not decided.
+    """
     context.report(f"{new.name} alone")
     vetting = vet(new, str(request.new), context)
     print_warnings(vetting.warnings)
-    if vetting.violations or new.timing is None or new.timing.delay is None:
-        return vetting.problem  # The walks of the mixed cluster cover the other sizes.
+    if vetting.violations:
+        return vetting.problem
+    candidates = choose_candidates(new, deployed=resolve_deployed_sizes(new, request.nodes) if request.nodes else ())
+    has_delay = new.timing is not None and new.timing.delay is not None
+    if not has_delay and vetting.safe.issuperset((candidates.first, *candidates.required)):
+        return ""  # The walks of the mixed cluster cover the other sizes.
     try:
-        scope = establish_scope(new, str(request.new), vetting, choose_candidates(new), context)
+        scope = establish_scope(new, str(request.new), vetting, candidates, context)
     except UnsafeSpecError as problem:
         return str(problem)
-    except UndecidedSpecError as problem:
-        print_warnings([str(problem)])
-    else:
-        print_warnings(
-            [f"{request.new}: {scope.overlap}, so its nodes may need `exclusive = false`"] if scope.overlap else []
-        )
+    if scope.overlap:
+        print_warnings([f"{request.new}: {scope.overlap}, so its nodes may need `exclusive = false`"])
     return ""
 
 

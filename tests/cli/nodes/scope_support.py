@@ -160,6 +160,38 @@ check quick: 1 server, 2 workers, last <= 2, round <= 2, channel <= 1
 """
 
 
+def write_token_invariants(name):
+    """Return why each token of a built-in model belongs to one client, which gets its tokens in order."""
+    reply, client, server, counter, is_active = {
+        "client_go": ("updated", "client", "api_server", "version", "leading or working"),
+        "kubernetes_lease": ("updated", "client", "api_server", "version", "leading"),
+        "patroni": ("written", "member", "store", "revision", "leads or armed(promotion)"),
+    }[name]
+
+    def is_issued(token):
+        return f"{token} <= s.{counter} and ({token} == s.{counter} implies s.holder in {{none, c}})"
+
+    return f"""
+invariant issued:
+    (forall {reply}(t) from s to c: t > 0 and {is_issued("t")})
+    and (forall c in {client}: forall s in {server}: c.token > 0 implies {is_issued("c.token")})
+    and forall c led with t: forall s in {server}: t > 0 and {is_issued("t")}
+invariant unique:
+    (forall {reply}(t) from s to c: forall {reply}(u) from r to d: t == u implies c == d)
+    and (forall {reply}(t) from s to c: forall d in {client}: d.token == t implies c == d)
+    and (forall c, d in {client}: c.token > 0 and c.token == d.token implies c == d)
+    and (forall c led with t: forall {reply}(u) from s to d: t == u implies c == d)
+    and forall c led with t: forall d in {client}: d.token == t implies c == d
+invariant in_order:
+    (forall {reply}(t) from s to c before {reply}(u): t <= u)
+    and (forall {reply}(t) from s to c: c.token <= t)
+    and (forall c led with t: forall {reply}(u) from s to d: c == d implies t <= u)
+    and forall c led with t: c.token == 0 or t <= c.token
+invariant has_token at {client}: {is_active} implies token > 0
+invariant has_counted at {server}: holder != none implies {counter} > 0
+"""
+
+
 def explain_refusal(protocol, package, counts, node, **keys):
     """Return why a node of the package in a directory refuses a cluster, or an empty string if it would start."""
     names = [f"{kind.name}{n + 1}" for kind, count in zip(protocol.kinds, counts, strict=True) for n in range(count)]

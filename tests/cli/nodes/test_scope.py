@@ -1,5 +1,6 @@
 """A generated node starts only in a cluster for which its spec was proved or checked."""
 
+import json
 from dataclasses import replace
 from itertools import product
 from random import Random
@@ -8,8 +9,8 @@ from unittest.mock import Mock
 import pytest
 
 from oneleader import api
-from oneleader.api import scoping
-from oneleader.api.real_faults import add_real_faults, remove_delay_limit
+from oneleader.api import scoping, vetting
+from oneleader.api.real_faults import add_real_faults, ignore_time, list_lease_claims, omit_claims, remove_delay_limit
 from oneleader.api.safe_sizes import prove_sizes
 from oneleader.generated.lease import _PROCESSES as LEASE
 from oneleader.modelcheck.base import budgets
@@ -18,8 +19,15 @@ from oneleader.modelcheck.proof.trusted.scope import expand_size
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.runtime.configuration.reading import ConfigError, load_settings
 from oneleader.runtime.protocol.scope import PackageScope
-from oneleader.spec.builtin import PROVED, PROVED_IN_PART
-from tests.cli.nodes.scope_support import explain_refusal, write_grant, write_lease, write_repeated_lease, write_vote
+from oneleader.spec.builtin import PROVED, PROVED_IN_PART, PROVED_WITHOUT_TIME
+from tests.cli.nodes.scope_support import (
+    explain_refusal,
+    write_grant,
+    write_lease,
+    write_repeated_lease,
+    write_token_invariants,
+    write_vote,
+)
 from tests.compiler import needs_compiler
 from tests.support.commands import run_cli
 
@@ -200,11 +208,41 @@ def test_built_in_specs_that_skip_the_proof_are_proved(name):
     assert prove_sizes(subject, [], make_plain_run(1), 600.0) == {expand_size(protocol, None)}
 
 
-@pytest.mark.parametrize("name", PROVED_IN_PART)
+@pytest.mark.parametrize(
+    "name", [*PROVED_IN_PART, *(pytest.param(name, marks=pytest.mark.exhaustive) for name in PROVED_WITHOUT_TIME)]
+)
 def test_built_in_specs_that_skip_the_proof_have_one_leader_per_term(name):
     protocol = api.load(name)
-    assert add_real_faults(protocol) is protocol
-    assert prove_sizes(scoping.omit_own_claims(protocol), [], make_plain_run(1), 600.0) == {(None,)}
+    if name in PROVED_IN_PART:
+        assert add_real_faults(protocol) is protocol
+        subject = scoping.omit_own_claims(protocol)
+    else:
+        slow = remove_delay_limit(add_real_faults(protocol))
+        reduced = scoping.omit_own_claims(ignore_time(omit_claims(slow, list_lease_claims(slow))))
+        subject = api.parse(reduced.source.text + write_token_invariants(name))
+    assert prove_sizes(subject, [], make_plain_run(1), 600.0) == {expand_size(protocol, None)}
+
+
+@pytest.mark.usefixtures("without_proofs")
+def test_property_that_excludes_pauses_is_given_up_with_the_lease(tmp_path):
+    claim = "safety is_taken{}: forall w in worker: forall s in server: w.leads implies not s.is_free"
+    refuse = generate(write_lease(counts_from_request=False, more=claim.format(" without pause")), tmp_path)
+    assert refuse((1, 2), "worker1").startswith("exclusive: ")
+    assert refuse((1, 2), "worker1", exclusive=False) == ""
+    with pytest.raises(api.UnsafeSpecError, match="is_taken"):
+        generate(write_lease(counts_from_request=False, more=claim.format("")), tmp_path)
+
+
+@pytest.mark.usefixtures("without_proofs")
+def test_upgrade_to_a_spec_that_bundle_leaves_undecided_is_not_safe(tmp_path, monkeypatch):
+    text = api.load("raft").source.text
+    (tmp_path / "new.elect").write_text(text[: text.index("check quick")] + "check quick: 3 nodes, term <= 2\n")
+    command = "upgrade", "raft", "new.elect", "--no-back", "--within", "2 nodes, term <= 1", "--json"
+    assert run_cli(*command, cwd=tmp_path).returncode == 0
+    monkeypatch.setattr(vetting, "list_safe_clusters", lambda _: set())
+    monkeypatch.setattr(scoping, "search_cluster", lambda *_: False)
+    result = run_cli(*command, cwd=tmp_path)
+    assert (result.returncode, "3 nodes" in json.loads(result.stdout)["not_generated"]) == (3, True)
 
 
 @pytest.mark.usefixtures("without_proofs")
