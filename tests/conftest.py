@@ -17,9 +17,9 @@ from oneleader.modelcheck.base.store import earlier_runs
 from oneleader.modelcheck.compilation_check import requests
 from oneleader.modelcheck.native.compilation import build
 from tests.paths import ROOT
+from tests.support.budgets import SHIPPED_BUDGETS, TEST_BUDGETS, set_budgets
 from tests.support.machine_cache import MACHINE_CACHE
 from tests.support.profiles import register_profiles
-from tests.support.random_tests import restore_random_tests, skip_random_tests
 from tests.support.self_checks import CHECKED_IN_FULL, shorten_self_checks
 
 # The commands print annotations in GitHub Actions, where these tests run too.
@@ -33,14 +33,8 @@ os.environ["OPENBLAS_NUM_THREADS"] = "1"
 # Thousands of tests search a small model, so the compilation check compares only a few states of each. Its own
 # tests restore the budget.
 requests.BUDGET_STEPS = 60
-# The random walks would compile four more models for each command. `default_walks` restores them.
-skip_random_tests()
-WALK_STEPS, budgets.WALK_STEPS = budgets.WALK_STEPS, 200_000
-# So would the search for a counterexample with fewer faults. `simpler_runs` restores it.
-SIMPLER_RUN_STATES, budgets.SIMPLER_RUN_STATES = budgets.SIMPLER_RUN_STATES, 0
-# The search for a further violated property must not depend on the machine's speed.
-budgets.STANDARD_VIOLATION_SECONDS = 5.0
-# Nor must the explanations of an unfinished proof.
+budgets.DEFAULT = TEST_BUDGETS
+# The explanations of an unfinished proof must not depend on the machine's speed.
 budgets.EXPLANATION_SECONDS = 180.0
 
 register_profiles()
@@ -107,20 +101,19 @@ def quickly_compiled() -> Iterator[None]:
 @pytest.fixture
 def default_walks(monkeypatch: pytest.MonkeyPatch) -> None:
     """Let the commands of one test take random walks, with a budget that is enough for a small spec."""
-    restore_random_tests(monkeypatch)
+    set_budgets(monkeypatch, tests_randomly=True)
 
 
 @pytest.fixture
 def full_walks(default_walks: None, monkeypatch: pytest.MonkeyPatch) -> None:
     """Give the random walks the budget that a user's command has, which some bugs of five nodes need."""
-    monkeypatch.setattr(budgets, "WALK_STEPS", WALK_STEPS)
+    set_budgets(monkeypatch, walk_steps=SHIPPED_BUDGETS.walk_steps)
 
 
 @pytest.fixture
 def simpler_runs(monkeypatch: pytest.MonkeyPatch) -> None:
     """Let `check` look for a run with fewer faults. Only its budget of states applies, whatever the machine's speed."""
-    monkeypatch.setattr(budgets, "SIMPLER_RUN_STATES", SIMPLER_RUN_STATES)
-    monkeypatch.setattr(budgets, "SIMPLER_RUN_SECONDS", 600.0)
+    set_budgets(monkeypatch, simpler_run_states=SHIPPED_BUDGETS.simpler_run_states, simpler_run_seconds=600.0)
 
 
 @pytest.fixture

@@ -51,14 +51,14 @@ class ProcessPool:
                     future = self._executor.submit(function, *arguments)
                 process_ids = list(self._executor._processes)
         self._process_ids.update(process_ids)
-        for budget in self._run.budgets:
+        for budget in self._run.cpu_limits:
             for process_id in process_ids:
                 budget.add_worker(process_id)
         return future
 
     def stop_charging(self) -> None:
         """Remove the workers from the budgets of the run, once they have ended."""
-        for budget in self._run.budgets:
+        for budget in self._run.cpu_limits:
             for process_id in self._process_ids:
                 budget.remove_worker(process_id)
 

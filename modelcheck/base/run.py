@@ -16,6 +16,8 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.base.budgets import Budgets
 from oneleader.modelcheck.base.cores import count_default_jobs
 from oneleader.modelcheck.base.cpu_budget import CpuAllowance, CpuBudget
 from oneleader.modelcheck.base.signals import defer_interrupts, intercept_interrupts
@@ -112,7 +114,8 @@ class RunContext:
         on_poll: Called whenever the work checks whether it has to stop, also in other threads and forked processes. Its
             argument tells whether it may take long, which it must not while a native call runs.
         pending: The checks that a verdict still has to wait for, or None if each check runs at once.
-        budgets: The amounts of CPU time after which the run stops.
+        cpu_limits: The amounts of CPU time after which the run stops.
+        own_budgets: The effort of the methods, if it is not the default.
         is_superseded: Returns whether other work has found the answer, which stops the run as its deadline would.
         on_stage: Receives each stage when it ends, or when the result of its worker is taken.
         keep: Receives a topic and the latest result about it, which a command prints if it is interrupted.
@@ -131,7 +134,8 @@ class RunContext:
     lookahead: Lookahead | None = None
     on_poll: Callable[[bool], None] | None = None
     pending: PendingChecks | None = None
-    budgets: tuple[CpuBudget, ...] = ()
+    cpu_limits: tuple[CpuBudget, ...] = ()
+    own_budgets: Budgets | None = None
     is_superseded: Callable[[], bool] | None = None
     on_stage: Callable[[StageRun], None] | None = None
     keep: Callable[[str, str], None] = lambda _topic, _result: None
@@ -139,9 +143,13 @@ class RunContext:
     report_goal: Callable[[str], None] | None = None
     origin: Origin | None = None
 
-    def __reduce__(self) -> tuple[Callable[[float, str], RunContext], tuple[float, str]]:
+    def __reduce__(self) -> tuple[Callable[[float, str, Budgets], RunContext], tuple[float, str, Budgets]]:
         """Send only the limits to another process. The deadline becomes a duration, because clocks differ."""
-        return _restore_limits, (self.seconds_left, self.max_optimization)
+        return _restore_limits, (self.seconds_left, self.max_optimization, self.budgets)
+
+    @property
+    def budgets(self) -> Budgets:
+        return self.own_budgets or budgets.DEFAULT
 
     # Derived contexts ------------------------------------------------------------------------------------------------
 
@@ -155,13 +163,13 @@ class RunContext:
 
     def within_cpu(self, seconds: float) -> RunContext:
         """Return a context for a part of this run that also stops after `seconds` of CPU time."""
-        return self if seconds == math.inf else replace(self, budgets=(*self.budgets, CpuBudget(seconds)))
+        return self if seconds == math.inf else replace(self, cpu_limits=(*self.cpu_limits, CpuBudget(seconds)))
 
     @contextmanager
     def draw_on(self, allowance: CpuAllowance, share: float = 1.0) -> Iterator[RunContext]:
         """Provide a context for a part of this run that also stops once it has spent a share of an allowance."""
         with allowance.spend(share) as budget:
-            yield replace(self, budgets=(*self.budgets, budget))
+            yield replace(self, cpu_limits=(*self.cpu_limits, budget))
 
     def take_share(self, share: float) -> RunContext:
         """Return a context for a part of this run that gets a fraction of the remaining wall time and CPU time."""
@@ -169,7 +177,7 @@ class RunContext:
 
     def without_deadline(self) -> RunContext:
         """Return a context for reporting a result that was found in time. It can still be cancelled."""
-        return replace(self, deadline=math.inf, budgets=(), is_superseded=None)
+        return replace(self, deadline=math.inf, cpu_limits=(), is_superseded=None)
 
     def labelled(self, label: str) -> RunContext:
         """Return a context whose lines of progress start with `label`."""
@@ -197,13 +205,13 @@ class RunContext:
 
     @property
     def cpu_seconds_left(self) -> float:
-        return min((budget.seconds_left for budget in self.budgets), default=math.inf)
+        return min((budget.seconds_left for budget in self.cpu_limits), default=math.inf)
 
     @property
     def is_expired(self) -> bool:
         if self.is_superseded is not None and self.is_superseded():
             return True
-        return time.monotonic() > self.deadline or (bool(self.budgets) and self.cpu_seconds_left <= 0)
+        return time.monotonic() > self.deadline or (bool(self.cpu_limits) and self.cpu_seconds_left <= 0)
 
     @property
     def is_cancelled(self) -> bool:
@@ -271,8 +279,8 @@ def make_plain_run(jobs: int | None) -> RunContext:
     return DEFAULT_RUN if jobs is None else RunContext(jobs=jobs)
 
 
-def _restore_limits(seconds_left: float, max_optimization: str) -> RunContext:
-    return RunContext(max_optimization=max_optimization).within(seconds_left)
+def _restore_limits(seconds_left: float, max_optimization: str, own_budgets: Budgets) -> RunContext:
+    return RunContext(max_optimization=max_optimization, own_budgets=own_budgets).within(seconds_left)
 
 
 def call_once_after(seconds: float, call: Callable[[], None], run: RunContext) -> RunContext:

@@ -18,7 +18,7 @@ from oneleader.modelcheck.render.columns import (
     collect_properties,
     describe_sizes_without_given,
     find_properties,
-    group_by_properties,
+    group_by_omitted_properties,
     identify_columns,
     list_explorations,
     merge_sizes,
@@ -204,7 +204,7 @@ def _list_open_properties(verdicts: Sequence[Verdict], columns: Columns) -> Iter
     if violated and set(find_properties(explorations, Result.UNDECIDED)) - violated:
         reason = "the search stops at the first violation"
         yield Fact(f"properties marked unknown: {reason}", f"the other properties, because {reason}")
-    for names, omitting in group_by_properties(columns, None).items():
+    for names, omitting in group_by_omitted_properties(columns).items():
         short = f"{summarize_properties(protocol, names)} with {identify_columns(omitting, columns)}"
         yield Fact(f'properties marked "{NOT_CHECKED}": they were not checked in that column', short, beside_claims="")
     checked = collect_properties(columns)

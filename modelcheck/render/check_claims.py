@@ -15,10 +15,10 @@ from oneleader.modelcheck.render.columns import (
     classify,
     collect_properties,
     find_properties,
-    find_result,
     identify_columns,
     list_explorations,
     merge_sizes,
+    tabulate_column,
 )
 from oneleader.modelcheck.render.facts import Fact
 from oneleader.modelcheck.render.verdict_table import describe_size
@@ -94,10 +94,10 @@ def describe_worst_time(name: str, columns: Columns) -> str:
     results = [
         result
         for searches in columns.values()
-        if find_result(name, searches) is Result.HOLDS
         for search in searches
         for result in search.liveness
         if isinstance(result, BoundedResponseResult) and result.claim.name == name
+        if tabulate_column(searches).get(name) is Mark.CHECKED
     ]
     if not results:
         return ""

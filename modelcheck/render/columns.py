@@ -7,6 +7,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from oneleader.modelcheck.base.words import join_words
+from oneleader.modelcheck.evidence.ledger import Ledger
+from oneleader.modelcheck.evidence.table import Mark
+from oneleader.modelcheck.search.facts import state_searches
 from oneleader.modelcheck.search.models import describe_bounds, describe_sizes
 from oneleader.modelcheck.search.verdict import STANDARD, Exploration, PropertyResult, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
@@ -15,8 +18,6 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind
 
 SAFETY, LIVENESS, SANITY = GROUPS = ("safety", "liveness", "sanity")
-PRECEDENCE = (Result.VIOLATED, Result.UNDECIDED, Result.TESTED, Result.WITNESSED, Result.NOT_WITNESSED, Result.HOLDS)
-"""If several searches share a column, the first of their results in this order counts."""
 
 
 @immutable
@@ -77,15 +78,16 @@ def collect_properties(columns: Columns) -> dict[str, PropertyResult]:
     return {result.name: result for search in list_explorations(columns) for result in search.properties}
 
 
-def find_result(name: str, searches: Sequence[Exploration]) -> Result | None:
-    """Return the result of a property in one column, or None if the column does not check it."""
-    results = {
-        entry.result
-        for search in searches
-        for entry in search.properties
-        if entry.name == name and not search.is_optional(entry)
-    }
-    return next((result for result in PRECEDENCE if result in results), None)
+def tabulate_column(searches: Sequence[Exploration], walked: Iterable[Model] = ()) -> dict[str, Mark]:
+    """Return the mark that the table would give each property if it had only this column."""
+    table = Ledger(searches[0].model.protocol, state_searches(searches, walked)).tabulate()
+    return {cell.name: cell.mark for cell in table.cells}
+
+
+def list_unreached(searches: Sequence[Exploration]) -> list[str]:
+    """Return the `reachable` properties that no search of a column satisfies. The table has no cell for them."""
+    marks = tabulate_column(searches)
+    return [name for name in find_properties(searches, Result.NOT_WITNESSED) if name not in marks]
 
 
 def find_properties(explorations: Sequence[Exploration], wanted: Result) -> list[str]:
@@ -94,14 +96,13 @@ def find_properties(explorations: Sequence[Exploration], wanted: Result) -> list
     return list(dict.fromkeys(result.name for result in results if result.result is wanted))
 
 
-def group_by_properties(columns: Columns, wanted: Result | None) -> dict[tuple[str, ...], list[Column]]:
-    """Group the columns by the properties that have this result in them. A column without any is omitted."""
+def group_by_omitted_properties(columns: Columns) -> dict[tuple[str, ...], list[Column]]:
+    """Group the columns by the properties that only other columns check. A column that has all is left out."""
     groups: dict[tuple[str, ...], list[Column]] = {}
     properties = collect_properties(columns)
     for column, searches in columns.items():
         own = {entry.name for search in searches for entry in search.properties}
-        candidates = (name for name in properties if wanted is not None or name not in own)
-        if names := tuple(name for name in candidates if find_result(name, searches) is wanted):
+        if names := tuple(name for name in properties if name not in own):
             groups.setdefault(names, []).append(column)
     return groups
 

@@ -1,28 +1,29 @@
-"""The table of `check --verbose`: the result of each property in each column."""
+"""The table of `check --verbose`: the marks of the ledger, with a column for each size and its bounds."""
 
 from __future__ import annotations
 
 import textwrap
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import zip_longest
 
 from oneleader.modelcheck.base.words import format_table
-from oneleader.modelcheck.render.columns import GROUPS, Column, Columns, classify, collect_properties, find_result
+from oneleader.modelcheck.render.columns import (
+    GROUPS,
+    Column,
+    Columns,
+    classify,
+    collect_properties,
+    list_unreached,
+    tabulate_column,
+)
 from oneleader.modelcheck.render.labels import name_property, quote_description
-from oneleader.modelcheck.search.verdict import STANDARD, PropertyResult, Result
+from oneleader.modelcheck.search.verdict import STANDARD, Exploration, PropertyResult
+from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.protocol import Protocol
 
 NOT_CHECKED = "-"
-CELLS = {
-    Result.VIOLATED: "violated",
-    Result.UNDECIDED: "unknown",
-    Result.TESTED: "tested",
-    Result.WITNESSED: "reached",
-    Result.NOT_WITNESSED: "not reached",
-    Result.HOLDS: "holds",
-    None: NOT_CHECKED,
-}
+NOT_REACHED = "not reached"
 DESCRIPTION_INDENT = " " * 4
 
 
@@ -31,15 +32,16 @@ def list_common_limits(columns: Columns) -> list[str]:
     return [limit for limit in next(iter(columns)).limits if all(limit in column.limits for column in columns)]
 
 
-def format_property_table(protocol: Protocol, columns: Columns, width: int) -> Iterator[str]:
+def format_property_table(protocol: Protocol, columns: Columns, walked: Sequence[Model], width: int) -> Iterator[str]:
     """Yield the lines of the table. Columns that do not fit in `width` continue in another table below."""
+    words = {column: _word_cells(searches, walked) for column, searches in columns.items()}
     parts: list[list[Column]] = [[]]
     for column in columns:
-        if parts[-1] and max(map(len, _format_part(columns, [*parts[-1], column]))) > width:
+        if parts[-1] and max(map(len, _format_part(columns, words, [*parts[-1], column]))) > width:
             parts.append([])
         parts[-1].append(column)
     first, *others = parts
-    lines = _format_part(columns, first)
+    lines = _format_part(columns, words, first)
     rows = _list_rows(columns)
     yield from lines[: len(lines) - len(rows)]
     for line, row in zip(lines[len(lines) - len(rows) :], rows, strict=True):
@@ -51,7 +53,12 @@ def format_property_table(protocol: Protocol, columns: Columns, width: int) -> I
             )
     for part in others:
         yield ""
-        yield from _format_part(columns, part)
+        yield from _format_part(columns, words, part)
+
+
+def _word_cells(searches: Sequence[Exploration], walked: Sequence[Model]) -> dict[str, str]:
+    marks = {name: mark.value for name, mark in tabulate_column(searches, walked).items()}
+    return dict.fromkeys(list_unreached(searches), NOT_REACHED) | marks
 
 
 def _list_rows(columns: Columns) -> list[str | PropertyResult]:
@@ -64,7 +71,7 @@ def _list_rows(columns: Columns) -> list[str | PropertyResult]:
     return rows
 
 
-def _format_part(columns: Columns, selected: Sequence[Column]) -> list[str]:
+def _format_part(columns: Columns, words: Mapping[Column, Mapping[str, str]], selected: Sequence[Column]) -> list[str]:
     common = list_common_limits(columns)
     titles = (
         [*column.sizes.split(", "), *(limit for limit in column.limits if limit not in common)] for column in selected
@@ -72,7 +79,7 @@ def _format_part(columns: Columns, selected: Sequence[Column]) -> list[str]:
     cells = [["", *line] for line in zip_longest(*titles, fillvalue="")]
     for row in _list_rows(columns):
         if isinstance(row, PropertyResult):
-            results = (CELLS[find_result(row.name, columns[column])] for column in selected)
+            results = (words[column].get(row.name, NOT_CHECKED) for column in selected)
             cells.append([f"  {name_property(row.name)}", *results])
         else:
             cells.append([row, *[""] * len(selected)])

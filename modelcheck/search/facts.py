@@ -28,11 +28,20 @@ def state_verdicts(verdicts: Sequence[Verdict], walked: Iterable[Model] = ()) ->
         if verdict.answer is Answer.UNKNOWN and not is_explained:
             sizes = (None,) * len(verdict.protocol.kinds)
             facts.append(Open("", Scope.of_spec(verdict.protocol, sizes), Method.SEARCH, verdict.reason))
+    return [*facts, *_state_walks(walked, facts)]
+
+
+def state_searches(searches: Sequence[Exploration], walked: Iterable[Model] = ()) -> list[Fact]:
+    """Return the facts of only some searches of a check, as `state_verdicts` does."""
+    facts = list(_state_searches(searches, is_required=True))
+    return [*facts, *_state_walks(walked, facts)]
+
+
+def _state_walks(walked: Iterable[Model], facts: Sequence[Fact]) -> Iterator[Tested]:
     asked = {(fact.name, fact.scope.sizes) for fact in facts}
     for model in walked:
         names = (item.name for item in list_checked_properties(model) if item.is_violation)
-        facts += (Tested(name, Scope.of_model(model), Method.WALKS) for name in names if (name, model.sizes) in asked)
-    return facts
+        yield from (Tested(name, Scope.of_model(model), Method.WALKS) for name in names if (name, model.sizes) in asked)
 
 
 def state_violations(search: Exploration) -> Iterator[Refuted]:
@@ -49,14 +58,23 @@ def state_violations(search: Exploration) -> Iterator[Refuted]:
 
 def _state_verdict(verdict: Verdict) -> Iterator[Fact]:
     is_required = verdict.answer is not Answer.VIOLATED
-    witnessed = {e.name for item in verdict.explorations for e in item.properties if e.result is Result.WITNESSED}
-    for search in verdict.explorations:
-        yield from _state_results(search, search.reason, witnessed, is_required=is_required)
-        yield from state_violations(search)
+    witnessed = _list_witnessed(verdict.explorations)
+    yield from _state_searches(verdict.explorations, is_required=is_required)
     for model in verdict.skipped_models:
         yield from _state_results(report_unstarted(model), "not explored", witnessed, is_required=is_required)
     if verdict.answer is Answer.VIOLATED and all(item.answer is not Answer.VIOLATED for item in verdict.explorations):
         yield from _state_vacuity(verdict)
+
+
+def _state_searches(searches: Sequence[Exploration], *, is_required: bool) -> Iterator[Fact]:
+    witnessed = _list_witnessed(searches)
+    for search in searches:
+        yield from _state_results(search, search.reason, witnessed, is_required=is_required)
+        yield from state_violations(search)
+
+
+def _list_witnessed(searches: Sequence[Exploration]) -> set[str]:
+    return {entry.name for search in searches for entry in search.properties if entry.result is Result.WITNESSED}
 
 
 def _state_results(search: Exploration, why: str, witnessed: set[str], *, is_required: bool) -> Iterator[Fact]:

@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Any
 
 from oneleader.cli.main import main
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.store.result_cache import CacheEntry, ResultCache
-from tests.support.random_tests import skip_random_tests
 
 
 def _watch_cache(log: Path, number: int, count: int) -> None:
@@ -41,7 +41,7 @@ def _watch_cache(log: Path, number: int, count: int) -> None:
 
 
 if __name__ == "__main__":
-    skip_random_tests()  # They save no work unit.
+    budgets.DEFAULT = budgets.Budgets(tests_randomly=False)  # Those tests save no work unit.
     os.setsid()
     signal.signal(signal.SIGINT, signal.default_int_handler)  # also where the tests run in the background
     _watch_cache(Path(sys.argv[1]), int(sys.argv[2]), int(sys.argv[3]))

@@ -13,6 +13,7 @@ from oneleader.sizing.compare.as_csv import comparison_to_csv
 from tests.cli.elections import BROKEN, SOUND, TINY, TINY_BROKEN, edit
 from tests.cli.entry_points import collect_statuses
 from tests.compiler import needs_compiler
+from tests.support.budgets import set_budgets
 from tests.support.commands import run_cli
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled", "default_walks")]
@@ -22,8 +23,7 @@ LARGER = pytest.mark.exhaustive
 
 @pytest.fixture
 def few_steps(monkeypatch):
-    monkeypatch.setattr(budgets, "TIMELY_STEPS", 12_000)
-    monkeypatch.setattr(budgets, "WALK_STEPS", 20_000)
+    set_budgets(monkeypatch, timely_steps=12_000, walk_steps=20_000)
 
 
 @pytest.mark.usefixtures("few_steps", "reused_results")

@@ -173,7 +173,7 @@ def test_dead_code_does_not_hide_an_unknown_check(tmp_path: Path) -> None:
 def test_property_option_accepts_every_name_in_the_table(tmp_path: Path) -> None:
     (tmp_path / "my.elect").write_text(COUNTER, encoding="utf-8")
     command = ("check", "my.elect", "--engine", "python")
-    names = re.findall(r"(?m)^  (\w+) +(?:holds|reached) ", run_cli(*command, "--verbose", cwd=tmp_path).stdout)
+    names = re.findall(r"(?m)^  (\w+) +checked ", run_cli(*command, "--verbose", cwd=tmp_path).stdout)
     assert sorted(names) == ["counted", "counts", "grows", "natural", "no_runtime_errors"]
     assert run_cli(*command, *(f"--property={name}" for name in names), cwd=tmp_path).returncode == HOLDS
 

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from oneleader.modelcheck.base import budgets
 from oneleader.report.verify import parse_report
 from tests.compiler import needs_compiler
+from tests.support.budgets import set_budgets
 from tests.support.commands import run_cli
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled", "default_walks")]
@@ -38,8 +38,7 @@ check quick: 3 nodes
 
 @pytest.fixture
 def run(tmp_path, monkeypatch):
-    monkeypatch.setattr(budgets, "TIMELY_STEPS", 12_000)
-    monkeypatch.setattr(budgets, "WALK_STEPS", 10_000)
+    set_budgets(monkeypatch, timely_steps=12_000, walk_steps=10_000)
     (tmp_path / "spec.elect").write_text(SPEC)
     return lambda *arguments: run_cli(*arguments, "--jobs", "1", cwd=tmp_path)
 

@@ -68,12 +68,12 @@ def test_check_prints_one_column_per_model_and_the_verdict_last(counter: Path) -
         ["1 node", "2 nodes"],
         ["count <= 2", "count <= 1"],
         ["safety"],
-        ["small", "holds", "holds"],
+        ["small", "checked", "checked"],
         ["liveness"],
-        ["counts", "holds", "holds"],
+        ["counts", "checked", "checked"],
         ["sanity"],
-        ["no_runtime_errors", "holds", "holds"],
-        ["counted", "reached", "reached"],
+        ["no_runtime_errors", "checked", "checked"],
+        ["counted", "checked", "checked"],
     ]
     assert "Assumptions:  network: " in result.stdout
     assert unwrap(result.stdout).endswith(
@@ -83,7 +83,7 @@ def test_check_prints_one_column_per_model_and_the_verdict_last(counter: Path) -
 
 def test_check_shows_a_description_below_the_name(counter: Path) -> None:
     counter.write_text(COUNTER.replace("safety small", 'safety small "the count stays low"'), encoding="utf-8")
-    for options, result in (((), "holds holds"), (("--within", "1 node, count <= 6"), "violated")):
+    for options, result in (((), "checked checked"), (("--within", "1 node, count <= 6"), "violated")):
         assert f'small {result} "the count stays low"' in unwrap(run_cli("check", counter, "-v", *options).stdout)
 
 
@@ -102,7 +102,7 @@ def test_check_discloses_a_property_that_only_some_models_check(tmp_path: Path) 
     assert gap not in run_cli("check", spec, "-v", "--within", "2, 3 nodes").stdout
     result = run_cli("check", spec, "-v", "--within", "3, 4 nodes")
     assert result.returncode == HOLDS
-    assert "rings holds -" in unwrap(result.stdout)
+    assert "rings checked -" in unwrap(result.stdout)
     assert gap in result.stdout.partition("Not covered:")[2]
 
 
@@ -197,7 +197,7 @@ def test_check_names_every_violated_property(counter: Path) -> None:
 def test_check_names_properties_that_share_a_description(counter: Path) -> None:
     properties = 'safety first "it is small": count <= 3\nsafety second "it is small": count <= 4\n'
     counter.write_text(COUNTER + properties, encoding="utf-8")
-    assert re.findall(r"(first|second) +holds  ", run_cli("check", counter, "-v").stdout) == ["first", "second"]
+    assert re.findall(r"(first|second) +checked  ", run_cli("check", counter, "-v").stdout) == ["first", "second"]
 
 
 def test_check_describes_limited_faults_in_words(counter: Path) -> None:
@@ -272,9 +272,9 @@ def print_to_terminal(monkeypatch: pytest.MonkeyPatch, *lines: str, **environmen
 
 
 def test_results_are_coloured_on_a_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
-    output = print_to_terminal(monkeypatch, "safety  holds_quorum  holds  unknown", "raft: violated (3 nodes)")
+    output = print_to_terminal(monkeypatch, "safety  holds_quorum  checked  unknown", "raft: violated (3 nodes)")
     assert output.splitlines() == [
-        f"safety  holds_quorum  {ESCAPE}32mholds{ESCAPE}0m  {ESCAPE}33munknown{ESCAPE}0m",
+        f"safety  holds_quorum  {ESCAPE}32mchecked{ESCAPE}0m  {ESCAPE}33munknown{ESCAPE}0m",
         f"{ESCAPE}1;31mraft: violated (3 nodes){ESCAPE}0m",
     ]
 

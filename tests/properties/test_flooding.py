@@ -12,7 +12,6 @@ from hypothesis import assume, given, settings
 from oneleader import api
 from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.analysis.flooding import can_flood
-from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.compilation_check.flooding import FloodingComparison
 from oneleader.modelcheck.evidence.outcome import Limits, Status
@@ -32,6 +31,7 @@ from tests.properties.engines_support import drawn, referred
 from tests.properties.partial_order_support import commuting_models
 from tests.properties.protocols import Explored
 from tests.spec.broken_support import LIVENESS_BUGS
+from tests.support.budgets import set_budgets
 from tests.support.profiles import examples
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
@@ -67,7 +67,7 @@ def test_flooded_search_finds_all_that_the_reference_does(found: Explored) -> No
     "path", [pytest.param(path, marks=() if path in IN_GATE else pytest.mark.exhaustive) for path in BROKEN]
 )
 def test_broken_spec_never_holds_with_a_flooded_type(path, monkeypatch) -> None:
-    monkeypatch.setattr(budgets, "WALK_STEPS", DEEP_BUG_WALK_STEPS)
+    set_budgets(monkeypatch, walk_steps=DEEP_BUG_WALK_STEPS)
     monkeypatch.setattr(build, "FLAGS", build.FLAGS if path in IN_GATE else (*build.FLAGS, "-Og"))
     protocol = api.load(ROOT / path)
     models = [model for check in protocol.checks for model in plan_models(protocol, check, Options())]

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
-from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import STOP_ERRORS
 from oneleader.modelcheck.evidence.outcome import Status
 from oneleader.modelcheck.search.advice.brief_search import limit_effort, search_briefly
@@ -55,9 +54,10 @@ def find_simplest_run(trace: Trace, options: Options, smaller: Sequence[Model] =
     The first of the `smaller` models that checks the property is tried before that of the run.
     """
     model, name = trace.model, "" if trace.violation is None else trace.violation.property
-    if not _checks(model, name) or not (model.faults or model.network.faults) or not budgets.SIMPLER_RUN_STATES:
+    budgets = options.run.budgets
+    if not _checks(model, name) or not (model.faults or model.network.faults) or not budgets.simpler_run_states:
         return None
-    brief = limit_effort(options, budgets.SIMPLER_RUN_SECONDS).with_limits(max_states=budgets.SIMPLER_RUN_STATES)
+    brief = limit_effort(options, budgets.simpler_run_seconds).with_limits(max_states=budgets.simpler_run_states)
     offered = next((other for other in smaller if _checks(other, name)), None)
     best = current = SimplestRun(trace)
     tried: set[str] = set()

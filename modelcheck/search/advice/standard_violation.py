@@ -8,7 +8,6 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import replace
 
-from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import STOP_ERRORS
 from oneleader.modelcheck.search.advice.brief_search import limit_effort, search_briefly
 from oneleader.modelcheck.search.options import Options
@@ -31,7 +30,8 @@ def find_other_violations(violated: Exploration, options: Options) -> tuple[str 
     names = frozenset(item.name for item in checked if item.declared is None) - {FAILURE}
     names = names if hits[0].checked.declared is not None else frozenset()
     standard = next((hit.checked.name for hit in hits if hit.checked.name in names), None)
-    brief, runs = limit_effort(options, budgets.STANDARD_VIOLATION_SECONDS), [violated.trace]
+    brief = limit_effort(options, options.run.budgets.standard_violation_seconds)
+    runs = [violated.trace]
 
     def search(wanted: frozenset[str]) -> str | None:
         found = search_briefly(replace(violated.model, only=wanted), brief)

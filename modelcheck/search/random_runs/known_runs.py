@@ -16,6 +16,7 @@ from oneleader.modelcheck.search.random_runs.walks import WalkViolation, fit_vio
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import CheckedProperty, list_checked_properties
 from oneleader.modelcheck.semantics.reference import take_initial_step
+from oneleader.modelcheck.traces.lower_arguments import lower_arguments
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.analysis.founders import assign_founders, expand_founder_choices, find_founder_variables
 from oneleader.spec.diagnostics import SpecError
@@ -39,6 +40,9 @@ def repeat_known_run(
                 continue
             repeat = partial(move_run, trace) if checked is None else partial(repeat_violation, steps, checked)
             if (repeated := repeat(model)) is not None:
+                if checked is not None:  # A solver passes any number that fails.
+                    repeated = lower_arguments(repeated, checked)
+                    repeat = partial(repeat_violation, [item.step for item in repeated.steps], checked)
                 return fit_violation(protocol, WalkTarget(model, row, row, 0), summarize_run(repeated, checked), repeat)
     return None
 

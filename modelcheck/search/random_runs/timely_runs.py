@@ -53,21 +53,22 @@ def list_timely_findings(
 ) -> tuple[TimelyResult, ...]:
     """Return the results with a condition or a run, for a command other than `check`. Raises like `run.check`."""
     checks = scope.checks or protocol.checks
-    if not checks or not may_have_findings(protocol, options):
+    if not (checks and run.budgets.tests_randomly and may_have_findings(protocol, options)):
         return ()
-    results = iter_timely_results(protocol, plan_timely_runs(protocol, checks, scope, options), options.with_run(run))
+    options = options.with_run(run)
+    results = iter_timely_results(protocol, plan_timely_runs(protocol, checks, scope, options), options)
     return tuple(result for result, _ in results if result.needs or result.trace is not None)
 
 
 def list_all_results(protocol: Protocol, run: RunContext, pace: Pace = Pace()) -> tuple[TimelyResult, ...]:
     """Return the results for a report, with the outages. Raises like `run.check`."""
-    if not protocol.checks:
+    if not (protocol.checks and run.budgets.tests_randomly):
         return ()
-    options = Options(pace=pace)
+    options = Options(pace=pace).with_run(run)
     targets = plan_timely_runs(protocol, protocol.checks, WalkScope(), options)
     if not may_have_findings(protocol, options):  # Only the times are of interest.
         targets = islice(targets, 1)
-    return tuple(result for result, _ in iter_timely_results(protocol, targets, options.with_run(run)))
+    return tuple(result for result, _ in iter_timely_results(protocol, targets, options))
 
 
 def iter_timely_results(

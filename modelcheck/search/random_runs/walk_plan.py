@@ -11,7 +11,6 @@ from contextlib import suppress
 from dataclasses import replace
 from itertools import groupby, islice
 
-from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.budgets import SMALL_SIZE
 from oneleader.modelcheck.liveness.check import list_timely_properties
 from oneleader.modelcheck.search.models import DEFAULT_CHANNEL, configure
@@ -62,7 +61,7 @@ def plan_walks(protocol: Protocol, checks: Sequence[Check], scope: WalkScope, op
 
     def divide(rows: Sequence[Row], declared: Sequence[Row], share: float) -> Iterator[WalkTarget]:
         variants = list(islice(_iter_variants(protocol, rows, declared, options), MAX_VARIANTS))
-        return _divide(variants, budgets.WALK_STEPS * share, MAX_ASSIGNMENTS)
+        return _divide(variants, options.run.budgets.walk_steps * share, MAX_ASSIGNMENTS)
 
     for rows in _choose_rows(protocol, checks, scope):
         shares = SMALL_SHARES if max(rows[0].sizes[0]) <= SMALL_SIZE else LARGE_SHARES
@@ -85,7 +84,7 @@ def plan_timely_runs(
             item for item in _iter_variants(protocol, rows, declared, options) if list_timely_properties(item[0][0])
         )
         yield from _divide(
-            list(islice(variants, MAX_TIMELY_VARIANTS)), budgets.TIMELY_STEPS / 2, MAX_TIMELY_ASSIGNMENTS
+            list(islice(variants, MAX_TIMELY_VARIANTS)), options.run.budgets.timely_steps / 2, MAX_TIMELY_ASSIGNMENTS
         )
 
 

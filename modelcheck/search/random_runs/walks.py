@@ -38,6 +38,7 @@ from oneleader.modelcheck.semantics.model import Model, Step
 from oneleader.modelcheck.semantics.properties import CheckedProperty, list_checked_properties
 from oneleader.modelcheck.traces.describe import describe_trace
 from oneleader.modelcheck.traces.explain import explain_violation
+from oneleader.modelcheck.traces.lower_arguments import lower_arguments
 from oneleader.modelcheck.traces.shrink import Shrinker, replay_to_hit
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.configuration import format_restrictions
@@ -221,7 +222,8 @@ def _walk(target: WalkTarget, limits: Limits) -> _Walked:
             shrinker.shrink(limits.run.check)
     except STOP_ERRORS as error:
         status = Status.from_error(error)
-    taken = tuple(successor.step for successor in shrinker.get_trace().steps)
+    trace = lower_arguments(shrinker.get_trace(), hit.checked) if status is Status.VIOLATION else shrinker.get_trace()
+    taken = tuple(successor.step for successor in trace.steps)
     return replace(outcome, status=status, hits=(replace(hit, length=len(taken)),)), taken
 
 

@@ -12,7 +12,6 @@ from dataclasses import replace
 from functools import partial
 
 from oneleader.modelcheck.analysis.flooding import keep_only_safety
-from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import STOP_ERRORS
 from oneleader.modelcheck.evidence.outcome import Outcome, Status, raise_if_interrupted
 from oneleader.modelcheck.evidence.table import Answer
@@ -73,7 +72,7 @@ def _plan_attempts(verdict: Verdict, check: Check, options: Options) -> Iterator
     for index, target in targets:
         yield index, partial(_walk, target)
     for index, target in targets:
-        yield index, partial(_walk, replace(target, steps=budgets.WITNESS_WALK_STEPS // len(targets)))
+        yield index, partial(_walk, replace(target, steps=options.run.budgets.witness_walk_steps // len(targets)))
     for index, model in models.items():
         if model.given and verdict.explorations[index].is_proved:  # Its search had only a share of the budget.
             yield index, _search_briefly

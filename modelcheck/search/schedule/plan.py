@@ -21,7 +21,7 @@ from oneleader.modelcheck.search.schedule.fixed_plans import MODEL_BY_MODEL as M
 from oneleader.modelcheck.search.schedule.fixed_plans import REPEATABLE as REPEATABLE
 from oneleader.modelcheck.search.schedule.stages import liveness, proofs, safety, stored, timely, walks
 from oneleader.modelcheck.search.schedule.tasks import Agenda, LivenessStage, Plan, Round, SafetyStage, SpecStage, Task
-from oneleader.spec.protocol import LIVENESS_KINDS, Property, PropertyKind
+from oneleader.spec.protocol import Property, PropertyKind
 
 # The models of a round
 
@@ -85,11 +85,6 @@ def _spread(tasks: list[Task]) -> list[Task]:
 # The conditions of the stages
 
 
-def _asks_only_liveness(agenda: Agenda) -> bool:
-    only, claims = agenda.request.options.only, agenda.request.protocol.properties
-    return only is not None and only <= {claim.name for claim in claims if claim.kind in LIVENESS_KINDS}
-
-
 def _may_walk(agenda: Agenda) -> bool:
     return agenda.request.walks is not None and agenda.walks.within is None
 
@@ -107,7 +102,8 @@ def _has_unfinished_walks(agenda: Agenda) -> bool:
 
 def _may_test_timers(agenda: Agenda) -> bool:
     has_claims = any(is_timely_property(claim) for task in agenda.tasks for claim in task.entry.claims)
-    return has_claims and agenda.request.allows_timely_runs and agenda.walks.within is None
+    has_run = agenda.walks.within is not None or agenda.is_refuted_by_stall
+    return has_claims and agenda.request.allows_timely_runs and not has_run
 
 
 def _has_unfinished_simulation(agenda: Agenda, *, is_small: bool) -> bool:
@@ -115,11 +111,6 @@ def _has_unfinished_simulation(agenda: Agenda, *, is_small: bool) -> bool:
     has_deadline = agenda.request.options.run.seconds_left < math.inf
     is_needed = agenda.request.is_strict and is_small not in agenda.walks.timely_passes
     return has_deadline and is_needed and _may_test_timers(agenda)
-
-
-def _has_unclassified_stall(agenda: Agenda) -> bool:
-    """Return whether a strict request should end now. Properties that the user has named are searched in any case."""
-    return agenda.request.is_strict and bool(agenda.walks.stalls) and not _asks_only_liveness(agenda)
 
 
 def _is_paused(task: Task) -> bool:
@@ -193,7 +184,7 @@ def _precedes_large_searches(task: Task, _: Property) -> bool:
 
 def _precedes_safety(task: Task, _: Property) -> bool:
     """Return whether a small liveness search is all that the user has asked for."""
-    return not task.entry.is_safe and task.is_small_cluster and _is_paused(task) and _asks_only_liveness(task.agenda)
+    return not task.entry.is_safe and task.is_small_cluster and _is_paused(task) and task.agenda.asks_only_liveness
 
 
 # The stages
@@ -259,7 +250,7 @@ REFUTATION: Plan = (
     KNOWN_RUNS,
     SpecStage("shorter run", walks.shorten_run, lambda agenda: agenda.walks.within is not None),
     Round(_select_small_clusters, (*QUICK_STAGES, RECOVERY_PROOF, SAMPLED_RECOVERY), is_parallel=True),
-    SpecStage("livelock or deadlock", timely.accept_stall, _has_unclassified_stall),
+    SpecStage("livelock or deadlock", timely.accept_stall, lambda agenda: agenda.is_refuted_by_stall),
     Round(_select_examples, (*FIRST_SEARCHES, BUDGETED_SEARCH)),
 )
 """The cheap search for a violation, which every command runs. It may leave any question open."""

@@ -37,6 +37,8 @@ class Runner:
     """
 
     def __init__(self, request: Request, model: Model | None = None, workers: BackgroundExplorer | None = None) -> None:
+        if not request.options.run.budgets.tests_randomly:
+            request = replace(request, walks=None, timely=None)
         self._error: SpecError | None = None
         groups = [] if model is None else [[model]]
         for check in request.checks:
@@ -91,9 +93,14 @@ class Runner:
 
     def _follow(self, plan: Plan, options: Options) -> None:
         self._conclusions.update(options)  # The record may already have every answer.
+        is_hurried = False
         for position, row in enumerate(plan):
             if self._conclusions.is_violated:
                 return
+            if not is_hurried and self.agenda.is_refuted_by_stall:
+                # The answer is known, and the user sees its run. Only a graver violation could replace that.
+                options = options.with_run(options.run.within_cpu(options.run.budgets.after_stall_seconds))
+                is_hurried = True
             if isinstance(row, Round):
                 self._run_round(row, plan[position:], options)
                 continue

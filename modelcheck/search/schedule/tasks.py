@@ -25,7 +25,7 @@ from oneleader.modelcheck.search.verdict import Exploration, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Check, Property, Protocol
+from oneleader.spec.protocol import LIVENESS_KINDS, Check, Property, Protocol
 
 NO_ANSWER = "no answer"
 
@@ -141,6 +141,17 @@ class Agenda:
     def declared_tasks(self) -> list[Task]:
         """The tasks in the order of the declarations."""
         return sorted(self.tasks, key=lambda task: self.record.entries.index(task.entry))
+
+    @property
+    def asks_only_liveness(self) -> bool:
+        only, claims = self.request.options.only, self.request.protocol.properties
+        return only is not None and only <= {claim.name for claim in claims if claim.kind in LIVENESS_KINDS}
+
+    @property
+    def is_refuted_by_stall(self) -> bool:
+        """Whether a stall decides the answer. Properties that the user has named are searched in any case."""
+        has_stall = any(result.is_stall and result.fails_strictly for result in self.walks.timely)
+        return has_stall and self.request.is_strict and not self.asks_only_liveness
 
     def note_violation(self, found: WalkViolation) -> None:
         """Keep a violation from a walk, in a model of the record if one contains it."""

@@ -39,7 +39,7 @@ from oneleader.spec.source import Source, TextDecodeError
 EXIT_INTERRUPTED = 130
 MIN_COLUMNS = 60
 RESULT_STYLES = {
-    "holds|reached|proved": "green",
+    "holds|checked|proved": "green",
     "violated": "bold red",
     "unknown|not proved|the properties hold": "yellow",
 }

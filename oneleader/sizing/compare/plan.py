@@ -109,7 +109,7 @@ def _may_refute_before_proof(record: Record, cells: Cells) -> bool:
 
 def _may_test_timers(record: Record, cells: Cells) -> bool:
     is_open = record.request.proofs is None and not _is_violated(record, cells)  # A report has its own timely runs.
-    return is_open and timely_runs.may_have_findings(record.request.protocol)
+    return is_open and record.tests_randomly and timely_runs.may_have_findings(record.request.protocol)
 
 
 # The stages

@@ -113,6 +113,7 @@ class Record:
         needs_prover = request.proofs is None and request.prove is not False
         self.prover = Prover(protocol, request.nodes, run, is_required=bool(request.prove)) if needs_prover else None
         self.is_promising = False
+        self.tests_randomly = run.budgets.tests_randomly
         self.wait_for_trials: Callable[[], list[SimulationResult]] = list
         self.simulations: list[SimulationResult] = []
         self.cleanup = ExitStack()

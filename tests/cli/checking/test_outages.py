@@ -15,6 +15,7 @@ from tests.compiler import needs_compiler
 from tests.golden import assert_golden
 from tests.modelcheck.liveness.timely.timely_support import SLOW_SUCCESSION, SUCCESSION, WATCHDOG
 from tests.paths import ROOT
+from tests.support.budgets import set_budgets
 from tests.support.commands import run_cli
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled", "default_walks")]
@@ -27,9 +28,8 @@ ECHOING = (
 
 @pytest.fixture(autouse=True)
 def _few_steps(monkeypatch, default_walks):
-    monkeypatch.setattr(budgets, "TIMELY_STEPS", 12_000)
+    set_budgets(monkeypatch, timely_steps=12_000, walk_steps=10_000)
     monkeypatch.setattr(budgets, "DEADLINE_STEPS", 4_000)
-    monkeypatch.setattr(budgets, "WALK_STEPS", 10_000)
 
 
 def run(folder, command, text, *options):

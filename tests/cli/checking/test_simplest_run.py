@@ -11,13 +11,13 @@ import pytest
 
 from oneleader import api
 from oneleader.cli.checking.charts import Charts
-from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.search.advice import simplest_run
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions, Options
 from oneleader.modelcheck.search.random_runs.walks import WalkViolation
 from oneleader.modelcheck.traces.trace import Trace, is_behaviour
 from oneleader.modelcheck.traces.used_faults import list_used_faults
 from tests.golden import assert_golden
+from tests.support.budgets import set_budgets
 from tests.support.commands import VIOLATED, Result, run_cli
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("simpler_runs")]
@@ -142,7 +142,7 @@ def test_fault_that_another_can_replace_is_not_called_needed(tmp_path: Path) -> 
 
 def test_search_over_budget_decides_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     trace = find_run(tmp_path, SHORTCUT)
-    monkeypatch.setattr(budgets, "SIMPLER_RUN_STATES", 1)
+    set_budgets(monkeypatch, simpler_run_states=1)
     assert simplest_run.find_simplest_run(trace, PYTHON) == simplest_run.SimplestRun(trace)
 
 

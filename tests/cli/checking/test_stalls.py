@@ -5,13 +5,13 @@ import json
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.replay.trace_writer import write_trace
 from tests.cli.checking.diff_support import valid
 from tests.compiler import needs_compiler
 from tests.golden import assert_golden
 from tests.modelcheck.liveness.timely.timely_support import FIXED_WATCHDOG, USURPERS, WATCHDOG, run_timely
 from tests.paths import ROOT
+from tests.support.budgets import set_budgets
 from tests.support.commands import run_cli
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled", "default_walks")]
@@ -38,8 +38,7 @@ check quick: 1 node, term <= 2
 
 @pytest.fixture(autouse=True)
 def _few_steps(monkeypatch):
-    monkeypatch.setattr(budgets, "TIMELY_STEPS", 12_000)
-    monkeypatch.setattr(budgets, "WALK_STEPS", 10_000)
+    set_budgets(monkeypatch, timely_steps=12_000, walk_steps=10_000)
 
 
 def run(folder, command, text, *options):

@@ -94,7 +94,7 @@ def test_cpu_budget_counts_pool_workers(monkeypatch):
         run.wait(pool.submit(spin))
     monkeypatch.setattr(cpu_budget, "MEASURE_INTERVAL_SECONDS", 0.0)
     monkeypatch.setattr(cpu_budget, "read_cpu_seconds", lambda _: 1e6)  # Another process has got the worker's ID.
-    assert -1000 < run.budgets[0].seconds_left <= 0
+    assert -1000 < run.cpu_limits[0].seconds_left <= 0
 
 
 def test_cpu_time_is_converted_from_the_ticks_of_macos(monkeypatch):

@@ -7,6 +7,7 @@ import pytest
 from oneleader.cli.checking import check as command
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.liveness.searches import stays
+from tests.support.budgets import set_budgets
 from tests.support.commands import run_cli
 
 
@@ -15,8 +16,7 @@ def check(monkeypatch, tmp_path, quickly_compiled):
     """Return a function that checks the text of a spec in `tmp_path`, and returns the verdict as JSON."""
     monkeypatch.setattr(command, "CHECK_THRESHOLD_STATES", 1)
     monkeypatch.setattr(budgets, "STATES_BEFORE_FLOODING", 1)
-    monkeypatch.setattr(budgets, "WALK_STEPS", 1_000)
-    monkeypatch.setattr(budgets, "WITNESS_WALK_STEPS", 1_000)
+    set_budgets(monkeypatch, walk_steps=1_000, witness_walk_steps=1_000)
     monkeypatch.setattr(budgets, "SMALL_ABSTRACT_STAYS_STATES", 0)
     monkeypatch.setattr(stays, "MANY_PROCESSES", 1)
 

@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+import asyncio
+from contextlib import closing
 from pathlib import Path
 from urllib.error import URLError
 from urllib.request import urlopen
 
 import pytest
 
+from oneleader import api
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.formatting.format import format_source
 from oneleader.spec.source import Source
+from oneleader.tools.lsp.subprocesses import Workbench
 from tests.tools.explorer.specs import FAILING
 from tests.tools.lsp.editor import PATIENCE, Editor, ResponseError, editing
 from tests.tools.lsp.texts import SMALL
@@ -124,6 +129,19 @@ def test_first_lens_gives_the_verdict_of_plain_check(name: str, place_of: str, t
         assert ": violated. " in editor.wait_for("window/showMessage")["message"]
         errors = [problem for problem in editor.problems(uri, 1) if problem["source"].endswith(" check")]
         assert [error["range"]["start"]["line"] for error in errors] == [place(text, place_of)[0]]
+
+
+def test_check_of_an_unsaved_edit_sees_the_runs_of_the_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("ONELEADER_REUSE", "1")
+    monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path / "cache"))
+    text = "protocol late\nprocess node:\n    count: nat = 0\naction add: count := count + 1\n"
+    text += "safety low: count != 9\ncheck quick: 1 node, count <= 1\n"
+    file = tmp_path / "late.elect"
+    file.write_text(text)
+    assert api.check(api.load(file), within="1 node, count <= 9").exit_status == 1
+    with closing(Workbench()) as workbench:
+        checked = asyncio.run(workbench.check(text + "safety other: true\n", file, print))
+    assert checked.answer is Answer.VIOLATED
 
 
 def test_running_check_can_be_stopped(tmp_path: Path) -> None:

@@ -148,5 +148,5 @@ def _seek_runtime_error(agenda: Agenda, options: Options, *, is_small: bool) -> 
 
 def accept_stall(agenda: Agenda, _: Options) -> tuple[()]:
     """Let a stall decide a strict request, although a longer search might show that it is a violation."""
-    agenda.walks.ends_at_stall = any(result.fails_strictly for result in agenda.walks.timely)
+    agenda.walks.ends_at_stall = True
     return ()

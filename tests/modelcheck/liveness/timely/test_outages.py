@@ -5,7 +5,6 @@ from dataclasses import replace
 
 import pytest
 
-from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.liveness.timely import outages
 from oneleader.modelcheck.liveness.timely.slow_runs import explain_slowest_run
 from oneleader.modelcheck.render.outages import describe_outages, list_slower_goals
@@ -19,6 +18,7 @@ from tests.modelcheck.liveness.timely.timely_support import (
     run_timely,
 )
 from tests.paths import ROOT
+from tests.support.budgets import set_budgets
 
 pytestmark = pytest.mark.slow
 
@@ -50,7 +50,7 @@ check quick: 2 nodes
 
 @pytest.fixture(autouse=True)
 def _few_steps(monkeypatch):
-    monkeypatch.setattr(budgets, "TIMELY_STEPS", 12_000)
+    set_budgets(monkeypatch, timely_steps=12_000)
 
 
 def run_bug(name):

@@ -2,17 +2,17 @@
 
 import pytest
 
-from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.liveness.models.needs import UNTIMELY_TIMEOUTS
 from oneleader.modelcheck.traces.trace import is_behaviour
 from tests.modelcheck.liveness.timely.timely_support import FIXED_WATCHDOG, USURPERS, WATCHDOG, run_timely
+from tests.support.budgets import set_budgets
 
 pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(autouse=True)
 def _few_steps(monkeypatch):
-    monkeypatch.setattr(budgets, "TIMELY_STEPS", 12_000)
+    set_budgets(monkeypatch, timely_steps=12_000)
 
 
 def add(text, declarations, primary=""):

@@ -26,6 +26,7 @@ from oneleader.report import checker
 from tests.compiler import needs_compiler
 from tests.golden import assert_golden
 from tests.paths import ROOT
+from tests.support.budgets import set_budgets
 from tests.support.commands import run_cli
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
@@ -57,8 +58,7 @@ FOOLED = GREETINGS.replace("is_fooled := r == 0", "\n    if r == 0: is_fooled :=
 def _flood_at_once(monkeypatch):
     monkeypatch.setattr(command, "CHECK_THRESHOLD_STATES", 1)
     monkeypatch.setattr(budgets, "STATES_BEFORE_FLOODING", 1)
-    monkeypatch.setattr(budgets, "WALK_STEPS", 10_000)
-    monkeypatch.setattr(budgets, "WITNESS_WALK_STEPS", 10_000)
+    set_budgets(monkeypatch, walk_steps=10_000, witness_walk_steps=10_000)
     monkeypatch.setattr(search_plans, "judge_coverage", lambda _spec, _check, verdict, _: verdict)
     flooded_search._get_choice_cell.cache_clear()
 

@@ -6,8 +6,8 @@ from functools import cache
 
 from oneleader import api
 from oneleader.api.checking import CheckResult
-from oneleader.modelcheck.render.columns import find_result, group_by_column
-from oneleader.modelcheck.search.verdict import Result
+from oneleader.modelcheck.evidence.table import Mark
+from oneleader.modelcheck.render.columns import group_by_column, tabulate_column
 from oneleader.report.applicability import Cluster, find_status
 from oneleader.report.evidence import Evidence
 from oneleader.report.model import ClaimStatus
@@ -41,8 +41,8 @@ def test_coverage_is_not_judged_if_a_model_was_skipped() -> None:
 
 def test_size_has_no_result_from_only_some_constants() -> None:
     (searches,) = group_by_column(check_sites().verdicts).values()
-    results = [find_result(name, searches) for name in ("never_waits", "has_waited", "can_try_again")]
-    assert results == [Result.UNDECIDED, Result.UNDECIDED, Result.VIOLATED]
+    marks = [tabulate_column(searches)[name] for name in ("never_waits", "has_waited", "can_try_again")]
+    assert marks == [Mark.UNKNOWN, Mark.UNKNOWN, Mark.VIOLATED]
 
 
 def test_report_claims_nothing_from_only_some_constants() -> None:

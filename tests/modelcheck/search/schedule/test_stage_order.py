@@ -27,6 +27,7 @@ from oneleader.modelcheck.search.schedule.tasks import Request, Round
 from tests.compiler import needs_compiler
 from tests.golden import assert_golden
 from tests.paths import ROOT
+from tests.support.budgets import set_budgets
 from tests.support.commands import run_cli
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled", "default_walks")]
@@ -59,7 +60,7 @@ check quick: 4 nodes, count <= 1, copy <= 1, spare <= 1
 @pytest.fixture(autouse=True)
 def _few_samples(monkeypatch):
     monkeypatch.setattr(budgets, "SAMPLE_COUNT", 100)
-    monkeypatch.setattr(budgets, "WALK_STEPS", 10_000)
+    set_budgets(monkeypatch, walk_steps=10_000)
 
 
 def check(text, *properties, seconds=math.inf, jobs=1, reduced_after=5, **changes):
