@@ -46,6 +46,9 @@ FORBIDDEN_IMPORTS = (
     ("modelcheck/proof/trusted/encode/logic.py", "oneleader.modelcheck.proof.invariants.common.atom"),
     ("modelcheck/proof/trusted/certificate/recheck.py", "oneleader.modelcheck.render.proof.wording"),
     ("modelcheck/render/proof/recheck_text.py", "oneleader.modelcheck.proof.search.attempts"),
+    ("modelcheck/proof/prove.py", "oneleader.modelcheck.decide.search_plans"),
+    ("modelcheck/upgrades/check.py", "oneleader.modelcheck.render.summary"),
+    ("sizing/compare/safety.py", "oneleader.modelcheck.search.schedule.runner"),
     ("modelcheck/source_check/compare.py", "oneleader.spec.typechecking.flatten"),
 )
 

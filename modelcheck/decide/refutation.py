@@ -166,7 +166,7 @@ def judge_premises(
 ) -> tuple[ProofFailure | None, tuple[str, ...]]:
     """Return a premise that none of the spec's checks meets, or else warnings about those that some do not meet."""
     from oneleader.modelcheck.search.advice.premises import find_unmet_premises
-    from oneleader.modelcheck.search.schedule.checks import plan_models
+    from oneleader.modelcheck.search.questions import plan_models
 
     search = Options(Limits(threads=run.jobs, run=run), network=options.network, faults=options.faults)
     try:

@@ -17,8 +17,10 @@ from oneleader.modelcheck.analysis.reductions import REBASED
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.store.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Refuted, Scope
+from oneleader.modelcheck.evidence.ledger import Ledger
 from oneleader.modelcheck.evidence.outcome import Status
-from oneleader.modelcheck.evidence.table import Answer
+from oneleader.modelcheck.evidence.table import Answer, Mark
 from oneleader.modelcheck.liveness.models.needs import Need, merge_needs, rename_inputs
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.schedule.background import BackgroundExplorer
@@ -180,20 +182,26 @@ class Upgrade:
 
     @property
     def answer(self) -> Answer:
-        if self.problem_of_new or self.unaccepted:
-            return Answer.VIOLATED
-        if self.is_cause_open and self.violated_scenario is not None:
+        return Ledger(self.new, self._state_facts()).tabulate({Method.SEARCH: Mark.CHECKED}).answer
+
+    def _state_facts(self) -> Iterator[Fact]:
+        """Yield what refutes the upgrade or leaves it open. No run of a mixed cluster refutes either spec."""
+        subject = "", Scope.of_spec(self.new, (None,) * len(self.new.kinds)), Method.SEARCH
+        if problem := self.problem_of_new or ", ".join(self.unaccepted):
+            yield Refuted(*subject, problem)
+        if (violated := self.violated_scenario) is not None:
             # Such a property is left out if the old spec violates it, and the upgrade may then be safe.
-            shared = list_shared_names(self.old, self.new) - {SOMEBODY_CAN_LEAD}
-            return Answer.UNKNOWN if get_violated_property(self.violated_scenario) in shared else Answer.VIOLATED
-        if self.violated_scenario is not None or self.disjoint_quorums:
-            return Answer.VIOLATED
-        is_proved = (self.proof is None or not self.proof.reason) and not self.is_new_undecided
-        return (
-            Answer.HOLDS
-            if is_proved and all(result.answer is Answer.HOLDS for result in self.scenarios)
-            else Answer.UNKNOWN
-        )
+            may_be_old = self.is_cause_open and get_violated_property(violated) in (
+                list_shared_names(self.old, self.new) - {SOMEBODY_CAN_LEAD}
+            )
+            yield (Open if may_be_old else Refuted)(*subject, violated.verdict.reason)
+        elif self.disjoint_quorums:
+            yield Refuted(*subject, self.disjoint_quorums)
+        if self.proof is not None and self.proof.reason:
+            yield Open(*subject, self.proof.reason)
+        if self.is_new_undecided:
+            yield Open(*subject, self.obstacle)
+        yield from (Open(*subject, item.verdict.reason) for item in self.scenarios if item.answer is not Answer.HOLDS)
 
 
 @immutable

@@ -38,9 +38,9 @@ from oneleader.modelcheck.proof.explain.write_certificate import (
     save_certificate,
 )
 from oneleader.modelcheck.proof.invariants.common.inferred_clauses import FoundClauses
-from oneleader.modelcheck.proof.prove import ProofOptions, explain_stopped_search
+from oneleader.modelcheck.proof.prove import explain_stopped_search
 from oneleader.modelcheck.proof.purpose import Purpose
-from oneleader.modelcheck.proof.search.attempts import count_proved_sizes
+from oneleader.modelcheck.proof.search.attempts import ProofOptions, count_proved_sizes
 from oneleader.modelcheck.proof.search.default_sizes import choose_proof_sizes
 from oneleader.modelcheck.proof.task import ProofTask
 from oneleader.modelcheck.proof.trusted.answers import VIOLATED

@@ -21,9 +21,8 @@ from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Proved
 from oneleader.modelcheck.evidence.scopes import list_safety_questions, proves_size
 from oneleader.modelcheck.proof.explain.facts import Induction, state_recovery
 from oneleader.modelcheck.proof.explain.write_certificate import CertificateOptions, save_certificate
-from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.purpose import Purpose
-from oneleader.modelcheck.proof.search.attempts import list_restricted_groups
+from oneleader.modelcheck.proof.search.attempts import ProofOptions, list_restricted_groups
 from oneleader.modelcheck.proof.trusted.certificate.manifest import (
     CertificateContents,
     InvalidCertificateError,

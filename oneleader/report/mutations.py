@@ -19,7 +19,8 @@ from oneleader.addons.mutate.survey import OriginalViolatedError, Survey, Survey
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.words import count
 from oneleader.modelcheck.evidence.outcome import Limits, raise_if_interrupted
-from oneleader.modelcheck.search.schedule.checks import Options, run_check
+from oneleader.modelcheck.search.options import Options
+from oneleader.modelcheck.search.schedule.checks import run_check
 from oneleader.modelcheck.semantics.properties import LEADER_HOLDS_QUORUM, ONE_LEADER_PER_TOKEN
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.report.model import Mutant

@@ -62,6 +62,9 @@ RUNS = {
         saves=False,
         expected_output="| yes |",
     ),
+    "checker.tables": TinyRun(
+        "half_is_enough --other . --commands check", has_goals=True, saves=False, expected_output=" 0 weaker"
+    ),
     "checker.disk": TinyRun("--folder {directory}", {"MODELS": {"tiny": SMALL_SEARCH}, "TIMES": 2}, has_goals=True),
     "checker.explorer": TinyRun("--terms 2 --runs 1 --without-peers", has_goals=True),
     "checker.logs": TinyRun("--events 1", saves=False, has_goals=True),

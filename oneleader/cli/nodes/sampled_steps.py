@@ -9,7 +9,7 @@ from typing import Any
 from oneleader.codegen.python.module import PythonNames, map_python_names
 from oneleader.codegen.testing.files import Steps
 from oneleader.modelcheck.search.models import build_models
-from oneleader.modelcheck.search.schedule.checks import Options
+from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.semantics.model import Model, ProcessState, StepKind
 from oneleader.modelcheck.semantics.sampled_steps import Sample, sample_steps
 from oneleader.modelcheck.semantics.timers import find_fired_timer, list_timers

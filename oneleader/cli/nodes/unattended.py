@@ -19,9 +19,9 @@ from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.needs import Need, merge_needs
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.models import build_models
-from oneleader.modelcheck.search.options import EngineOptions
+from oneleader.modelcheck.search.options import EngineOptions, Options
 from oneleader.modelcheck.search.safety.engines import EngineUnavailableError
-from oneleader.modelcheck.search.schedule.checks import Options, run_check
+from oneleader.modelcheck.search.schedule.checks import run_check
 from oneleader.modelcheck.search.verdict import Exploration, collect_needs
 from oneleader.runtime.cluster.membership import ADD, REMOVE
 from oneleader.runtime.protocol.register.layout import BUILT_IN_IDENTITY

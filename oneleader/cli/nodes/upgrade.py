@@ -47,9 +47,8 @@ from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.modelcheck.render.upgrade.as_json import upgrade_to_json
 from oneleader.modelcheck.render.upgrade.as_text import report
 from oneleader.modelcheck.render.upgrade.summary import summarize_upgrade
-from oneleader.modelcheck.search.options import EngineOptions
+from oneleader.modelcheck.search.options import EngineOptions, Options
 from oneleader.modelcheck.search.safety.engines import EngineUnavailableError
-from oneleader.modelcheck.search.schedule.checks import Options
 from oneleader.modelcheck.upgrades.check import Upgrade, check_smallest_first, check_upgrade
 from oneleader.modelcheck.upgrades.mixed_cluster import (
     MixedCluster,

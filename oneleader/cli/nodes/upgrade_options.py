@@ -29,7 +29,7 @@ from oneleader.modelcheck.render.upgrade.as_text import (
     describe_unaccepted,
     warn_about_left_out,
 )
-from oneleader.modelcheck.search.schedule.checks import Options
+from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, check_upgrade, get_violated_property
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD, Sizes, World, build_unchecked_cluster
 from oneleader.modelcheck.upgrades.timing import describe_timing

@@ -32,7 +32,7 @@ from oneleader.cli.reporting.inputs import read_author_inputs, read_without_dire
 from oneleader.cli.shared.resume import open_run
 from oneleader.cli.shared.time_limit import get_default_seconds
 from oneleader.modelcheck.base.run import Origin, RunContext
-from oneleader.modelcheck.proof.prove import ProofOptions
+from oneleader.modelcheck.proof.search.attempts import ProofOptions
 from oneleader.modelcheck.proof.search.default_sizes import choose_proof_sizes
 from oneleader.modelcheck.proof.trusted.answers import UNKNOWN
 from oneleader.modelcheck.proof.trusted.encode.satisfiable import require_satisfiable_sizes

@@ -7,16 +7,14 @@ from dataclasses import field, replace
 
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
-from oneleader.modelcheck.decide.inquiry import open_ledger
+from oneleader.modelcheck.decide.single_models import explore_in_row
 from oneleader.modelcheck.evidence.facts import Method, Refuted, Scope
 from oneleader.modelcheck.evidence.outcome import Status, raise_if_interrupted
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.needs import Need
-from oneleader.modelcheck.search.facts import state_violations
 from oneleader.modelcheck.search.models import build_models
+from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.reuse import recall_or_compute
-from oneleader.modelcheck.search.safety.full_links import correct_for_full_link
-from oneleader.modelcheck.search.schedule.checks import Options, explore
 from oneleader.modelcheck.search.verdict import Exploration, Result, collect_needs
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.source_check.pending import defer_checks, wait_for_checks
@@ -68,16 +66,6 @@ UNCHECKED = CheckSummary()
 def build_size_models(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> list[Model]:
     """Return the models that `check_size` explores. Raises SpecError."""
     return build_models(protocol, Check("compare", (replace(row, sizes=(sizes,)),)), options, merges_orders=True)
-
-
-def explore_in_row(
-    protocol: Protocol, model: Model, row: Row, options: Options, *, reuse: bool = False, asks_liveness: bool = True
-) -> Exploration:
-    """Decide one model of a row of `protocol` as `check` does, and store a violation for later commands."""
-    search = explore(model, options, reuse=reuse, asks_liveness=asks_liveness)
-    search = correct_for_full_link(search, Check("compare", (replace(row, sizes=(model.sizes,)),)), options)
-    open_ledger(protocol, options.run).add(*state_violations(search))
-    return search
 
 
 def state_violation(summary: CheckSummary, model: Model) -> list[Refuted]:

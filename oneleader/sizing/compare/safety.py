@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import suppress
 from dataclasses import replace
 from itertools import count, takewhile
 
@@ -16,13 +15,14 @@ from oneleader.modelcheck.compilation_check.requests import request_constants_ch
 from oneleader.modelcheck.decide.inquiry import decide
 from oneleader.modelcheck.decide.request import Request
 from oneleader.modelcheck.decide.search_plans import CHEAP_SEARCH
+from oneleader.modelcheck.decide.single_models import explore_in_row
 from oneleader.modelcheck.evidence.outcome import Status, raise_if_interrupted
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.models import describe_bounds, describe_sizes
 from oneleader.modelcheck.search.options import EngineOptions, Options, build_default_options
+from oneleader.modelcheck.search.questions import plan_models
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
-from oneleader.modelcheck.search.schedule.checks import plan_models, recall_check
 from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.modelcheck.semantics.properties import drop_liveness
 from oneleader.modelcheck.traces.trace import Trace
@@ -31,11 +31,9 @@ from oneleader.sizing.compare.check_results import (
     CheckSummary,
     SafetyScope,
     build_size_models,
-    explore_in_row,
     name_violation,
 )
 from oneleader.spec.configuration import format_restrictions
-from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, Protocol, Row
 
 
@@ -142,20 +140,6 @@ def try_other_founders(
         if last.answer is Answer.VIOLATED:
             return replace(_report_violation(summary, last), reason=f"{last.reason}, with {describe_sizes(last.model)}")
     return summary
-
-
-def has_stored_check(protocol: Protocol, row: Row, jobs: int) -> bool:
-    """Return whether an earlier `check` of the spec has covered the one size of this row."""
-    if protocol.timed:  # A stored search has not been corrected for full links.
-        return False
-    checks = (
-        check
-        for check in protocol.checks
-        if any(row.sizes[0] in own.sizes and replace(own, sizes=row.sizes) == row for own in check.rows)
-    )
-    with suppress(SpecError):
-        return any(recall_check(protocol, check, build_default_options(ScheduleProver(), jobs)) for check in checks)
-    return False
 
 
 def _list_rising_rows(protocol: Protocol, row: Row) -> Iterator[Row]:

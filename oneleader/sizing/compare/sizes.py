@@ -7,7 +7,7 @@ from dataclasses import replace
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds
-from oneleader.modelcheck.search.schedule.checks import Options
+from oneleader.modelcheck.search.options import Options
 from oneleader.sizing.compare.check_results import CheckSummary, SafetyScope, check_size
 from oneleader.sizing.compare.safety import add_safety, try_other_founders
 from oneleader.spec.protocol import Protocol, Row

@@ -9,6 +9,7 @@ from dataclasses import replace
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.decide.inquiry import open_ledger
 from oneleader.modelcheck.decide.known_runs import RunFilter, find_run
+from oneleader.modelcheck.decide.single_models import has_stored_check
 from oneleader.modelcheck.evidence.outcome import raise_if_interrupted
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.fault_tolerance.engines import Engines, open_engines
@@ -35,7 +36,7 @@ from oneleader.spec.protocol import Check, Protocol, Row
 def load_stored_results(record: Record, cells: Cells, run: RunContext) -> Cells:
     """Look for a complete check and for a violation from earlier commands."""
     protocol, row = record.request.protocol, replace(record.request.row, sizes=(cells.sizes,))
-    has_check = safety.has_stored_check(protocol, row, run.jobs)
+    has_check = has_stored_check(protocol, row, run.jobs)
     earlier_run = find_run(protocol, run, RunFilter([cells.sizes], asks_liveness=False))
     return replace(cells, has_stored_check=has_check, earlier_run=earlier_run)
 

@@ -11,7 +11,7 @@ from functools import lru_cache
 from oneleader.api.loading import parse
 from oneleader.given_values import GivenValuesError, choose_given_values, format_given
 from oneleader.modelcheck.search.models import build_model
-from oneleader.modelcheck.search.schedule.checks import Options
+from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.analysis.founders import find_founder_variables

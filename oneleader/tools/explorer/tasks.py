@@ -14,8 +14,8 @@ from oneleader.modelcheck.render.state_graph import TooManyStatesError
 from oneleader.modelcheck.search.advice.goal import parse_goal, search_goal
 from oneleader.modelcheck.search.advice.minimal_faults import find_minimal_faults, summarize_causes
 from oneleader.modelcheck.search.models import build_model, describe_sizes
+from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.safety.engines import EngineUnavailableError
-from oneleader.modelcheck.search.schedule.checks import Options
 from oneleader.spec.analysis.founders import expand_founder_choices
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.tools.explorer.schema import Part, Problem, Progress, Rejection, SearchResult, WorkerMessage

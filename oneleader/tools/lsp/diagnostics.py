@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from functools import lru_cache
 
 from oneleader.modelcheck.search.models import build_models
-from oneleader.modelcheck.search.schedule.checks import Options
+from oneleader.modelcheck.search.options import Options
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.parsing.error_recovery import MISSING
 from oneleader.spec.parsing.tokens import ITEM_WORDS
