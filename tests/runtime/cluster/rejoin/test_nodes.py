@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from oneleader.runtime.cluster.rejoin import rejoiner
-from oneleader.runtime.configuration.reading import ConfigError, load_settings
+from oneleader.runtime.configuration.reading import load_settings
 from oneleader.runtime.hosting.metrics import metrics_of
 from oneleader.runtime.persistence.storage import ForeignStateError
 from tests.runtime.cluster.admission_support import ElectionWithoutRejoining
@@ -288,8 +288,8 @@ def test_node_of_a_spec_without_rejoining_stays_out(tmp_path):
             assert f"knows {lost} by a different state file" in failure
             assert "start over" in failure
             assert cluster.nodes[lost].status().sent == {}
-            with pytest.raises(ConfigError, match=r"^tokens-above: "):
-                load_settings(cluster.config | {"tokens-above": 1}, ElectionWithoutRejoining.processes, lost)
+            settings = load_settings(cluster.config | {"tokens-above": 1}, ElectionWithoutRejoining.processes, lost)
+            assert settings.adds_offset
 
     asyncio.run(main())
 
