@@ -277,6 +277,7 @@ LATER_STEPS: tuple[Step, ...] = (
     Strategy("testing liveness with realistic timing", _test_timers, _needs_timely_runs, goal=VIOLATION),
     _ask_prover(prove.PROVE_RECOVERY),
     _ask_prover(prove.SAVE_INVARIANT),
+    _ask_prover(prove.DROP_SINGLETONS),
     Strategy(
         "running the spec's other checks",
         _run_other_checks,

@@ -145,7 +145,7 @@ class Frame(Evaluation):
             case StringValue(timer) if timer.isidentifier():
                 parts = StringValue(timer), StringValue("")
             case _:
-                raise UnsupportedSourceError("the parts of something that is no timer", node)
+                raise UnsupportedSourceError("the parts of a value that is not a timer", node)
         self.locals.pop("_", None)
         for name, part in zip(("name", "index"), parts, strict=True):
             self._bind(name, part, node)

@@ -51,6 +51,9 @@ def state_safety(proof: Proof, *, is_built_in: bool = False, is_final: bool = Fa
                     detail = Induction(proof.solver, is_built_in, _describe_obstacle(item))
                     reason = item.refused or NOT_PROVED
                     facts.append(Open(name, scope, Method.INDUCTION, reason, is_final=is_final, detail=detail))
+    if proof.wider is not None:
+        names = {fact.name for fact in facts}  # Its spec also has the user's clauses.
+        facts += (fact for fact in state_safety(proof.wider, is_built_in=is_built_in) if fact.name in names)
     if not proof.proved and not any(isinstance(fact, Open) for fact in facts):
         scope = Scope.of_spec(proof.original, expand_size(proof.original, None))
         facts.append(Open("", scope, Method.INDUCTION, NOT_PROVED))

@@ -83,6 +83,8 @@ class Proof:
 
     It lists only the sizes that it proves.
     """
+    wider: Proof | None = None
+    """A proof with the same invariant for any number of the singleton types too. Certificates omit it."""
 
     @property
     def claimed_network(self) -> Network:

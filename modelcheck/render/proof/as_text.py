@@ -88,7 +88,8 @@ def describe_proof(
         yield from _describe_in_full(proof)
     yield format_heading(proof.original)
     if has_proof:
-        yield from format_table([row for part in proof.parts for row in _list_size_rows(part)])
+        parts = (*proof.parts, *(proof.wider.parts if proof.wider else ()))
+        yield from format_table([row for part in parts for row in _list_size_rows(part)])
     yield ""
     yield from format_section("Proved", _list_proved(proof) if has_proof else (), width)
     recovered = [(recovery.goal, recovery.size) for recovery in proof.recovery]
@@ -449,7 +450,8 @@ def _summarize_exclusivity(results: Sequence[GuaranteeResult]) -> str:
 
 def describe_safety(proof: Proof) -> str:
     """Say what a complete proof shows. It need not make the spec safe, because it may omit a property or faults."""
-    general = [size.description for size in proof.sizes if size.size is None]  # It includes the fixed sizes.
+    # It includes the fixed sizes.
+    general = [size.description for size in (proof.wider or proof).sizes if size.size is None]
     return _describe_claims(proof, join_sizes(general or [size.description for size in proof.sizes]))
 
 

@@ -48,7 +48,8 @@ def find_election_roles(
     if leader is None or len(protocol.kinds) > 1:
         line = protocol.kinds[-1].span.line
         remedy = "express the process types as one, with a `given` constant that tells them apart"
-        raise UnmetError("the spec has one process type, which elects a leader", remedy, line)
+        text = "rejoining is safe in a cluster with several process types, even if only one of them votes"
+        raise UnmetError(text, remedy, line)
     variables, optional = protocol.kinds[0].variables, OptionType(ProcessType(leader.kind))
     stored = {variable.name: variable for variable in list_stored(protocol)}
     term = term or find_token_variable(protocol)
