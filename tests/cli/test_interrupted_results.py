@@ -12,7 +12,7 @@ from tests.support.commands import run_cli
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 CASES = {
-    "simulate": ("cli.nodes.simulate._report_and_exit", ("raft", "--runs", "2", "--seconds", "1")),
+    "simulate": ("cli.nodes.simulate._report", ("raft", "--runs", "2", "--seconds", "1")),
     "refines": ("addons.refines.command.prove_recovery", ("raft", "--core", "raft", "--nodes", "2", "--recovery")),
     "upgrade": ("cli.nodes.upgrade.prove_upgrade", ("raft", "raft", "--within", "2 nodes, term <= 1", "--prove")),
 }
