@@ -302,6 +302,8 @@ def _advise_on_header(failure: Failure, offending: Token, before: str) -> _Advic
     if first.line != offending.line:
         return None
     if offending.text == ":" and first.text == "on" and open_brackets(failure.tokens[: failure.index]):
+        if "RSQB" in failure.accepted:
+            return "`]`", "a handler only names the index; its type belongs in the `timer` declaration"
         return ("`,` or `)`", "a handler only names the fields; their types belong in the `message` declaration")
     if offending.text == "(" and before == "start" and failure.index == 2:
         return "", "`start` is a keyword here; rename the message"

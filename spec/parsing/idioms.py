@@ -195,6 +195,7 @@ ITEMS: Idioms = (
     (r"(?:ltl|assert|property|invariant|THEOREM) (\w+) ?(?::|==|\{) ?(.+?) ?\}?", r"safety \1: \2"),
     (r"(?:when|upon|receive|handle|on receive|on message) (\w+\(.*\) from .+)", r"on \1"),
     (r"on (?:timer|expiry of|expire) (.+)", r"on timeout \1"),
+    (r"(on timeout \w+)(?: ?[\[(]| for )(\w+)(?:(?:: ?| in )\w+)?[\])]?( if .+)?:", r"\1[\2]\3:"),
     (r"on (\w+) do \((\w+).*\):", r"on \1(\2) from SENDER:"),
     (r"on (\w+) do:", r"on \1() from SENDER:"),
     (r"(on \w+)\(([^()]*:[^()]*)\) (from .+)", lambda m: f"{m[1]}({re.sub(r' ?: ?[^,]+', '', m[2])}) {m[3]}"),
@@ -209,13 +210,19 @@ def _convert_to_milliseconds(match: Match[str]) -> str:
     return f"{int(match[1] or 0) * 1000 + int(match[2].ljust(3, '0')[:3])} ms"
 
 
+_INDEX_TYPE = r"(?: ?[\[(]| for each | for every | per )(?:\w+(?:: ?| in ))?(\w+)[\])]?"
+"""The process type of an indexed timer, as in `[client]`, `(c: client)` or `for each c in client`."""
+
 LINES: Idioms = (
     # Declarations
     (
         r"timer (\w+): ([\d.]+) ?(m?s|min) ?(?:[-,\u2013\u2014]|to|\.\.\.) ?([\d.]+) ?(m?s|min)",
         r"timer \1: \2 \3 .. \4 \5",
     ),
-    (r"timer (\w+) ?[\[(](?:\w+: ?)?(\w+)[\])]: (.+)", r"timer \1: map from \2 to \3"),
+    (rf"timer (\w+){_INDEX_TYPE}: (.+)", r"timer \1: map from \2 to \3"),
+    (rf"timer (\w+): (.+?){_INDEX_TYPE}", r"timer \1: map from \3 to \2"),
+    (r"(?:durable )?(\w+): map from (\w+) to [Tt]imer", r"timer \1: map from \2 to 300 ms .. 500 ms"),
+    (r"durable (timer .+)", r"\1"),
     (r"timer (\w+): (\d+) ?\* ?time\.Millisecond", r"timer \1: \2 ms"),
     (r"timer (\w+): (\d+) ?\* ?time\.Second", r"timer \1: \2 s"),
     (r"(timer \w+): (\d+) ?(?:-|\.\.) ?(\d+) ?(s|min)", r"\1: \2 \4 .. \3 \4"),
@@ -253,8 +260,9 @@ LINES: Idioms = (
     (r"(send|broadcast) (\w+)\((.*)\)(.*)", lambda m: f"{m[1]} {m[2]}({_strip_argument_names(m[3])}){m[4]}"),
     (r"(?:start|restart|arm|rearm|reset)(?: timer)? ?\(?(\w+)\)?", r"reset \1"),
     (r"(?:cancel|clear|disarm|kill|stop)(?: timer)? ?\(?(\w+)\)?", r"stop \1"),
-    (r"(\w+)\.(?:start|restart|reset)\(\)", r"reset \1"),
-    (r"(\w+)\.(?:stop|cancel)\(\)", r"stop \1"),
+    (r"(reset|stop) (\w+)(?: ?\(| for )([A-Za-z_]\w*)\)?", r"\1 \2[\3]"),
+    (r"(\w+(?:\[\w+\])?)\.(?:start|restart|reset)\(\)", r"reset \1"),
+    (r"(\w+(?:\[\w+\])?)\.(?:stop|cancel)\(\)", r"stop \1"),
     # Control
     (r"(?:\} ?)?else if ?\((.+)\):", r"elif \1:"),
     (r"(?:\} ?)?else if (.+)", r"elif \1"),
