@@ -34,7 +34,7 @@ from oneleader.cli.output.console import (
 )
 from oneleader.cli.output.formats import CHART
 from oneleader.cli.output.progress import open_announcer
-from oneleader.cli.output.proof_progress import measure_interim_width, print_interim
+from oneleader.cli.output.proof_progress import measure_interim_width, print_interim, skip_repeats
 from oneleader.cli.output.stages import list_stages
 from oneleader.cli.proving.clause_file import ClauseFile
 from oneleader.cli.shared.batch import Emit, run_for_each_spec
@@ -119,6 +119,7 @@ def _make_listener(
         # Only the result has a chart, because it would otherwise appear several times.
         show(result.describe() + ("" if result.failure is None else " (Ctrl-C shows a counterexample)"))
 
+    @skip_repeats
     def show_interim(result: ProofResult) -> None:
         if not is_silent and result.answer == UNKNOWN:
             print_interim(result, "Ctrl-C keeps what it has found and says what is missing")

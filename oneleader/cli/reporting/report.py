@@ -25,7 +25,7 @@ from oneleader.cli.output.console import (
     require_output,
     write,
 )
-from oneleader.cli.output.proof_progress import print_interim
+from oneleader.cli.output.proof_progress import print_interim, skip_repeats
 from oneleader.cli.reporting.build import EXIT_UNKNOWN, build_report
 from oneleader.cli.reporting.configured_scope import require_within_scope
 from oneleader.cli.reporting.inputs import read_author_inputs, read_without_directory
@@ -162,6 +162,7 @@ def _keep_results(request: ReportOptions) -> Iterator[tuple[Callable[[str], None
     """Provide the receivers of the results of the checks and of the proof. Ctrl-C prints all that they have."""
     lines: list[str] = []
 
+    @skip_repeats
     def show_interim(result: ProofResult) -> None:
         if request.progress is not False and result.answer == UNKNOWN:
             print_interim(result, "--search-time would limit it")
