@@ -314,8 +314,6 @@ def _check_field(tree: syntax.FieldOf, context: Context, names: Names) -> ir.Exp
     for variable in names.kinds[kind].variables:
         if variable.name == spell(word.text):
             return ir.Read(process, variable.name, variable.type, tree.span)
-    if word.text in names.broken:
-        raise AlreadyReportedError()
     raise names.report_undeclared("E0201", "variable", word, [v.name for v in names.kinds[kind].variables], kind)
 
 
@@ -599,8 +597,6 @@ def bind_message_parameters(
 
 def _resolve_message(word: syntax.Word, names: Names) -> ir.Message:
     if word.text not in names.messages:
-        if word.text in names.broken:
-            raise AlreadyReportedError()
         raise names.report_undeclared("E0404", "message", word, names.messages)
     return names.messages[word.text]
 

@@ -190,6 +190,8 @@ class Names:
         self, code: str, what: str, word: syntax.Word, known: Iterable[str], of: str = ""
     ) -> AlreadyReportedError:
         """Report an undeclared name, with suggestions from `known`. `of` is the process type that was searched."""
+        if word.text in self.broken:  # Its declaration has an error already.
+            return AlreadyReportedError()
         known = list(dict.fromkeys(name.partition(PART_SEPARATOR)[0] for name in known))
         kind = word.text.rstrip("0123456789")
         if kind in self.ordered and "variable" in what:

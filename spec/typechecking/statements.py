@@ -241,8 +241,6 @@ def _check_if(arms: tuple[syntax.ConditionalArm, ...], span: Span, context: Cont
 
 def _resolve_sent_message(word: syntax.Word, context: Context, names: Names) -> ir.Message:
     if word.text not in names.messages:
-        if word.text in names.broken:
-            raise AlreadyReportedError()
         raise names.report_undeclared("E0404", "message", word, names.messages)
     message = names.messages[word.text]
     if message.sender != context.kind:
