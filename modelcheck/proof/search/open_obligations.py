@@ -54,8 +54,20 @@ def guess_inductive(setting: Setting, clauses: tuple[str, ...], seconds: float, 
 
 def guess_implied(setting: Setting, clauses: tuple[str, ...], seconds: float, run: RunContext) -> set[str]:
     """Return the goals of a fixed size that follow from the clauses, as far as the solver shows that at once."""
+    return {name for name, answers in _solve_implications(setting, clauses, seconds, run).items() if answers == [UNSAT]}
+
+
+def guess_unimplied(setting: Setting, clauses: tuple[str, ...], seconds: float, run: RunContext) -> tuple[str, ...]:
+    """Return the goals of a fixed size for which the solver shows at once that they do not follow from the clauses."""
+    answers = _solve_implications(setting, clauses, seconds, run)
+    return tuple(name for name in answers if answers[name] == ["sat"])
+
+
+def _solve_implications(
+    setting: Setting, clauses: tuple[str, ...], seconds: float, run: RunContext
+) -> dict[str, list[str]]:
     if setting.carries_sets or describe_disjoint_quorums(setting):
-        return set()
+        return {}
     cache: dict[object, str] = {}
     try:
         obligations = [item for item in build_size_obligations(setting, clauses) if _is_implication(item.name)]
@@ -65,9 +77,9 @@ def guess_implied(setting: Setting, clauses: tuple[str, ...], seconds: float, ru
                 item.goals[0].name: queue.submit(render_obligation(setting, item, {}, cache), reuses_context=True)
                 for item in obligations
             }
-            return {name for name, future in futures.items() if queue.wait(future)[0] == [(UNSAT, ())]}
+            return {name: [answer for answer, _ in queue.wait(future)[0]] for name, future in futures.items()}
     except UnprovableError:
-        return set()
+        return {}
 
 
 def select_lemmas(sizes: tuple[SizeProof, ...]) -> tuple[str, ...]:

@@ -34,6 +34,7 @@ from oneleader.modelcheck.proof.search.attempts import (
 from oneleader.modelcheck.proof.search.open_obligations import (
     guess_implied,
     guess_inductive,
+    guess_unimplied,
     list_open_obligations,
     only_implications_fail,
 )
@@ -195,6 +196,9 @@ def _prove_from_clauses(
     if hints.clauses:
         stated = {claim.name for claim in list_state_properties(make_setting(protocol, None, assumptions))}
         clauses = tuple(dict.fromkeys((*(name for name in hints.clauses if name in stated), *clauses)))
+    elif is_stored and protocol.timed and None in attempts.options.sizes:
+        # The invariant of a lease may need the standard properties. For any number, Z3 times out instead of saying so.
+        clauses += guess_unimplied(make_setting(protocol, FIRST_SIZE, assumptions), clauses, TRIAL_SECONDS, run)
 
     def solve(known_uses: Mapping[str, Uses] | None = None) -> tuple[SizeProof, ...]:
         solved: dict[int | None, SizeProof] = {}
