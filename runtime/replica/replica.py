@@ -397,8 +397,10 @@ class Replica:
         """Let the timer that renews the leader's lease expire now. This is sound for the same reason as `rest`."""
         if (election := self._campaign.election_timer) is None:
             return
-        if (timer := find_fastest_renewal(self.process, self.process.timers, election)) is not None:
-            self._timers.hasten(timer.name, self._expiry.read_clock())
+        fastest = find_fastest_renewal(self.process, self.process.timers, election)
+        for name, timer in self.process.timers.items():
+            if timer == fastest:  # The elements of an indexed timer are all equal.
+                self._timers.hasten(name, self._expiry.read_clock())
 
     def close(self) -> None:
         """Stop permanently, so that no further step is taken. The store and the lease layer stay open."""
