@@ -1,13 +1,17 @@
 """Each element of an indexed timer behaves like a plain timer, in every command."""
 
 import json
+import re
 from dataclasses import replace
 
 import pytest
 
 from oneleader import api
 from oneleader.codegen.python.in_memory import load_modules
+from oneleader.modelcheck.liveness.models.independent_timers import find_independent_timers
 from oneleader.modelcheck.liveness.timely.cluster import Cluster
+from oneleader.modelcheck.proof.search import own_clauses
+from oneleader.modelcheck.proof.search.attempts import ProofOptions
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
@@ -139,6 +143,29 @@ fairness: """
     assert [result.returncode for result in statuses] == [HOLDS, VIOLATED]
 
 
+@pytest.mark.parametrize(
+    ("code", "is_independent"),
+    [
+        ("reset t[n]", True),
+        ("rearm(n)", True),
+        ("let m = n\n    rearm(m)", True),
+        ("stop t[self]", True),
+        ("reset t[self]", False),
+        ("rearm(n)\n    rearm(self)", False),
+    ],
+)
+def test_element_that_only_resets_itself_is_independent(code, is_independent):
+    text = f"""protocol apart
+process node:
+    timer t: map from node to 10 ms
+procedure rearm(k: node): reset t[k]
+on start: rearm(self)
+on timeout t[n]:
+    {code}
+"""
+    assert bool(find_independent_timers(protocol_of(text))) == is_independent
+
+
 def test_timely_runs_restart_only_the_element_that_is_reset():
     cluster = Cluster(model := build_model(LIVENESS))
     labels = [timer.single.label for timer in cluster.timers]
@@ -214,6 +241,22 @@ def test_node_expires_only_the_silent_worker(timers, seconds):
     assert monitor.state.armed == {"silence[0]", "silence[2]"}
 
 
+def test_node_hastens_an_indexed_heartbeat():
+    text = api.load("raft").source.text.replace("timer heartbeat:", "timer heartbeat: map from node to")
+    text = re.sub(r"(reset |stop |armed\()heartbeat", r"\g<0>[self]", text)
+    protocol = protocol_of(text.replace("on timeout heartbeat", "on timeout heartbeat[n]"))
+    with load_modules(protocol, texts_of(protocol)) as modules:
+        cluster = cluster_of({"node": modules["node"].PROCESS}, {"node": 3}, 0)
+    cluster.run(5)
+    (leader,) = cluster.leaders()
+    replica, name = cluster.members[leader].replica, f"heartbeat[{leader.number}]"
+    before = replica.counts.timeouts[name]
+    for _ in range(3):
+        replica.hasten_heartbeat()
+        cluster.run(0.002)
+    assert replica.counts.timeouts[name] >= before + 3
+
+
 def test_saved_run_replays(tmp_path):
     text = LIVENESS + "step stays_alive at monitor: next(alive) >= alive\n"
     text = text.replace("input forget_all():", "input forget_all() if false:")
@@ -258,6 +301,14 @@ def test_misuse_is_an_error(old, new, code):
     assert refused.value.diagnostics[0].code == code
 
 
+@pytest.mark.parametrize(("broken", "code"), [("map from nobody to 3 s", "E0202"), ("3 s .. 1 s", "E0210")])
+def test_broken_declaration_is_the_only_error(broken, code):
+    uses = "timed: tick 1 s, free silence\nfairness: weak timeout silence\n"
+    with pytest.raises(SpecError) as refused:
+        protocol_of(LIVENESS.replace("map from worker to 3 s", broken) + uses)
+    assert [diagnostic.code for diagnostic in refused.value.diagnostics] == [code]
+
+
 @pytest.mark.parametrize(
     "removed", ["    reset silence[w]\n", "on timeout silence[w] if w in alive:\n    alive := alive - {w}\n"]
 )
@@ -273,6 +324,16 @@ def test_declaration_in_the_form_of_an_array_gets_the_right_form():
 
 def test_session_queue_is_proved_with_its_stored_invariant():
     assert api.prove(api.load("session_queue"), sizes=(2,), jobs=1).exit_status == HOLDS
+
+
+def test_stored_invariant_gets_the_standard_properties_before_any_number_is_tried(monkeypatch):
+    def stop(protocol, clauses, *_):
+        raise StopIteration(clauses)
+
+    monkeypatch.setattr(own_clauses, "discharge_sizes", stop)
+    with pytest.raises(StopIteration) as first_attempt:
+        own_clauses.prove_from_stored(api.load("session_queue"), ProofOptions(sizes=(None,)))
+    assert {"one_leader_per_token", "token_never_goes_backwards"} <= set(first_attempt.value.value)
 
 
 def test_query_is_shown_as_it_was_written():

@@ -6,9 +6,22 @@ messages change nothing else, they leave no step in the graph that would show th
 
 from __future__ import annotations
 
+from collections import defaultdict
+
 from oneleader.modelcheck.native.states.labels import Action, ActionKind
 from oneleader.spec.lowering.indexed_timers import find_reset_timers, get_index
-from oneleader.spec.protocol import Assign, Handler, OnStart, OnTimeout, Protocol
+from oneleader.spec.protocol import (
+    Assign,
+    Call,
+    Constant,
+    Expression,
+    Handler,
+    Let,
+    Local,
+    OnStart,
+    OnTimeout,
+    Protocol,
+)
 from oneleader.spec.traversal import walk_with_callees
 
 
@@ -28,8 +41,25 @@ def _resets_other_element(protocol: Protocol, handler: Handler) -> bool:
     if (index := get_index(protocol, handler)) is None:
         return False
     maps = {item.name for item in protocol.kind(handler.kind).variables if OnTimeout(item.arms or "") == handler.event}
-    assignments = (node for node in walk_with_callees(protocol, handler.body) if isinstance(node, Assign))
-    return any(item.variable in maps and item.key != index for item in assignments)
+    keys, values = list[Expression | None](), defaultdict[int, list[Expression]](list)
+    for node in walk_with_callees(protocol, handler.body):
+        match node:
+            case Assign(variable, key, Constant(True)) if variable in maps:
+                keys.append(key)
+            case Let(local, value):
+                values[local.identity].append(value)
+            case Call(procedure, arguments):
+                for parameter, argument in zip(protocol.procedure(procedure).parameters, arguments, strict=True):
+                    values[parameter.identity].append(argument)
+            case _:
+                pass
+
+    def is_index(key: Expression | None) -> bool:
+        if isinstance(key, Local) and key.identity in values:
+            return all(map(is_index, values[key.identity]))
+        return key == index
+
+    return not all(map(is_index, keys))
 
 
 def is_timeout_of(timers: frozenset[tuple[str, str]], action: Action) -> bool:
