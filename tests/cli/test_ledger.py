@@ -1,9 +1,9 @@
 """What one command has established reaches the next one, whatever happens in between."""
 
 import json
-import math
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -18,7 +18,7 @@ from oneleader.modelcheck.proof import prove
 from oneleader.modelcheck.search import reuse
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.search.options import Options
-from oneleader.modelcheck.search.random_runs import timely_runs
+from oneleader.modelcheck.search.random_runs import timely_runs, walks
 from tests.cli.elections import TINY
 from tests.compiler import needs_compiler
 from tests.support.budgets import set_budgets
@@ -103,8 +103,7 @@ def test_copy_of_an_editor_sees_the_runs_of_its_file_and_forgets_none(monkeypatc
 
 
 @pytest.mark.usefixtures("default_walks")
-@pytest.mark.parametrize(("seconds", "name"), [(0.0, "ends"), (math.inf, "low")])
-def test_searches_after_a_stall_share_one_budget(seconds, name, monkeypatch):
+def test_brief_walks_after_a_stall_still_find_a_safety_violation(monkeypatch):
     text = """protocol stall
 process node:
     count: nat = 0
@@ -129,6 +128,8 @@ check quick: 1 node, count <= 1
         return ((replace(result, has_untimely_escape=False), found) for result, found in original(*arguments))
 
     monkeypatch.setattr(timely_runs, "iter_timely_results", leave_unclassified)
-    set_budgets(monkeypatch, after_stall_seconds=seconds, timely_steps=12_000, walk_steps=10_000)
+    monkeypatch.setattr(walks, "recall_or_walk", walked := Mock(wraps=walks.recall_or_walk))
+    set_budgets(monkeypatch, after_stall_walk_steps=10_000, timely_steps=12_000, walk_steps=10_000_000)
     result = api.check(api.parse(text), jobs=1)
-    assert [cell.name for cell in result.table.violations] == [name]
+    assert [cell.name for cell in result.table.violations] == ["low"]
+    assert 0 < sum(call.args[0][0].steps for call in walked.call_args_list) <= 10_000

@@ -165,13 +165,14 @@ def _is_early_and_single(task: Task, claim: Property) -> bool:
 
 
 def _is_large_recovery(task: Task, claim: Property) -> bool:
-    return task.has_many_states and is_plain_recovers(claim)
+    return task.has_many_states and is_plain_recovers(claim) and not task.agenda.is_refuted_by_stall
 
 
 def _may_sample(task: Task, claim: Property) -> bool:
     options = task.request.options
     is_allowed = task.request.walks is not None and options.limits.max_depth is None and not find_native_option(options)
-    return is_allowed and task.is_costly and is_plain_recovers(claim) and task in _select_examples(task.agenda)
+    is_needed = task.is_costly and is_plain_recovers(claim) and not task.agenda.is_refuted_by_stall
+    return is_allowed and is_needed and task in _select_examples(task.agenda)
 
 
 def _may_sample_large(task: Task, claim: Property) -> bool:

@@ -91,16 +91,12 @@ class Runner:
             raise self._error
         return self._conclusions.verdicts
 
-    def _follow(self, plan: Plan, options: Options) -> None:
-        self._conclusions.update(options)  # The record may already have every answer.
-        is_hurried = False
+    def _follow(self, plan: Plan, whole: Options) -> None:
+        self._conclusions.update(whole)  # The record may already have every answer.
         for position, row in enumerate(plan):
             if self._conclusions.is_violated:
                 return
-            if not is_hurried and self.agenda.is_refuted_by_stall:
-                # The answer is known, and the user sees its run. Only a graver violation could replace that.
-                options = options.with_run(options.run.within_cpu(options.run.budgets.after_stall_seconds))
-                is_hurried = True
+            options = _hurry(row, whole) if self.agenda.is_refuted_by_stall else whole
             if isinstance(row, Round):
                 self._run_round(row, plan[position:], options)
                 continue
@@ -201,6 +197,15 @@ class Runner:
         workers = BackgroundExplorer([task.model for task in tasks], options, explore)
         self._own_workers = self._worker_cleanup.enter_context(workers)
         workers.start()
+
+
+def _hurry(row: Round | SpecStage, options: Options) -> Options:
+    """Limit a row that follows a stall. The user sees that run, and only a graver violation could replace it."""
+    run, budgets = options.run, options.run.budgets
+    if isinstance(row, Round):
+        return options.with_run(run.within_cpu(budgets.after_stall_seconds))
+    steps = min(budgets.walk_steps, budgets.after_stall_walk_steps)
+    return options.with_run(replace(run, own_budgets=replace(budgets, walk_steps=steps)))
 
 
 def _needs_workers(agenda: Agenda, *, awaits_safety: bool) -> bool:
