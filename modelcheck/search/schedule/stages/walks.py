@@ -31,10 +31,13 @@ def take_walks(agenda: Agenda, options: Options) -> tuple[()]:
     share = TIME_SHARE if any(entry.is_open for entry in agenda.record.entries) else 1.0
     run = replace(options.run, pending=None).take_share(share).within(options.limits.seconds or None)
     safe = [entry.model for entry in agenda.record.entries if entry.is_safe]
+    scope = request.walks
+    if agenda.is_refuted_by_stall:  # Each further model would keep the user waiting for the compiler.
+        scope = replace(scope, sizes=(walks.stalls[-1].trace.model.sizes,))
     found = find_walk_violation(
         request.protocol,
-        request.walks.checks or request.checks,
-        request.walks,
+        scope.checks or request.checks,
+        scope,
         options.with_run(run),
         safe,
         walks.failures.append,
