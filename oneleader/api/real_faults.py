@@ -13,6 +13,7 @@ from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec import syntax
 from oneleader.spec.analysis.exclusion import PAUSES, find_exclusions
+from oneleader.spec.builtin import PROVED_WITHOUT_TIME, is_correct_built_in
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.parsing.parser import parse
 from oneleader.spec.protocol import LIVENESS_KINDS, Check, Fault, FaultKind, PropertyKind, Protocol, Row
@@ -78,17 +79,20 @@ def list_exclusions(protocol: Protocol) -> list[str]:
     return [] if leader is None or not protocol.timed else list(find_exclusions(protocol, leader, PAUSES))
 
 
-def list_lease_claims(protocol: Protocol) -> list[str]:
-    """Return `list_exclusions`, and the other properties that a node gives up with them.
+def list_lease_claims(protocol: Protocol, original: Protocol) -> list[str]:
+    """Return `list_exclusions` for a form of the `original` spec, with the other properties that describe its lease.
 
-    A property that excludes pauses relies on timely steps, as one leader at a time does. A spec with `confirmed by`
-    keeps these, because its nodes start without `exclusive = false`.
+    Those are known only for the built-in models. A property of the user's is never given up.
     """
     exclusions = list_exclusions(protocol)
-    if not exclusions or protocol.leader is None or protocol.leader.confirmed_by is not None:
+    if not exclusions or not is_lease_model(original):
         return exclusions
     safety = (claim for claim in protocol.properties if claim.kind in (PropertyKind.SAFETY, PropertyKind.STEP))
     return list(dict.fromkeys((*exclusions, *(claim.name for claim in safety if FaultKind.PAUSE in claim.without))))
+
+
+def is_lease_model(protocol: Protocol) -> bool:
+    return protocol.name in PROVED_WITHOUT_TIME and is_correct_built_in(protocol.name, protocol.source.text)
 
 
 def omit_claims(protocol: Protocol, names: Collection[str]) -> Protocol:

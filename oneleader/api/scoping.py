@@ -16,6 +16,7 @@ from oneleader.api.errors import InputError, MissingDependencyError, UndecidedSp
 from oneleader.api.real_faults import (
     ignore_time,
     include_real_faults,
+    is_lease_model,
     list_exclusions,
     list_lease_claims,
     omit_claims,
@@ -41,7 +42,7 @@ from oneleader.modelcheck.search.models import list_sizes
 from oneleader.modelcheck.semantics.initial_states import is_size_allowed
 from oneleader.runtime.protocol.scope import Counts, PackageScope, covers, describe_sizes
 from oneleader.spec.analysis.founders import find_founder_variables
-from oneleader.spec.builtin import PROVED_IN_PART, PROVED_WITHOUT_TIME, is_correct_built_in, is_proved_built_in
+from oneleader.spec.builtin import PROVED_IN_PART, is_correct_built_in, is_proved_built_in
 from oneleader.spec.configuration import format_restrictions
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
@@ -181,14 +182,14 @@ def _decide(
             if findings.is_safe(candidates.first) or subject is vetting.real or not list_exclusions(subject):
                 return findings, overlap
             overlap = f"it is not decided whether its timers keep leaders apart after {SLOW_MESSAGES}"
-            subject = omit_claims(subject, list_lease_claims(subject))
+            subject = omit_claims(subject, list_lease_claims(subject, protocol))
         except MissingSolverError as problem:
             raise MissingDependencyError(str(problem)) from None
         except SpecError as error:
             raise InputError(f"{spec} cannot be checked ({error.diagnostics[0].message})") from None
         except SafetyViolationError as violation:
             invariants = [claim.name for claim in subject.properties if claim.kind is PropertyKind.INVARIANT]
-            lease = list_lease_claims(subject)
+            lease = list_lease_claims(subject, protocol)
             if subject is vetting.real or violation.violated not in (*invariants, *lease):
                 if subject is not vetting.real:
                     _require_safety_within_delay(protocol, spec, vetting, violation, candidates, run)
@@ -291,8 +292,7 @@ def _choose_proof_seconds(subject: Protocol, findings: _Findings, candidates: Ca
 
 def _list_standard_sizes(protocol: Protocol, subject: Protocol, run: RunContext) -> set[Counts]:
     """Return the sizes with one leader per term, by a built-in proof or by refining the model of rejoining."""
-    is_known = protocol.name in PROVED_WITHOUT_TIME and is_correct_built_in(protocol.name, protocol.source.text)
-    if is_known and not list_exclusions(subject):
+    if is_lease_model(protocol) and not list_exclusions(subject):
         return {expand_size(protocol, None)}
     results = {result.guarantee: result for result in prove_guarantees(protocol, with_models=False, jobs=run.jobs)}
     needed = [Guarantee.REJOIN]

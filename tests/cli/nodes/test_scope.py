@@ -218,19 +218,18 @@ def test_built_in_specs_that_skip_the_proof_have_one_leader_per_term(name):
         subject = scoping.omit_own_claims(protocol)
     else:
         slow = remove_delay_limit(add_real_faults(protocol))
-        reduced = scoping.omit_own_claims(ignore_time(omit_claims(slow, list_lease_claims(slow))))
+        reduced = scoping.omit_own_claims(ignore_time(omit_claims(slow, list_lease_claims(slow, protocol))))
         subject = api.parse(reduced.source.text + write_token_invariants(name))
     assert prove_sizes(subject, [], make_plain_run(1), 600.0) == {expand_size(protocol, None)}
 
 
-@pytest.mark.usefixtures("without_proofs")
-def test_property_that_excludes_pauses_is_given_up_with_the_lease(tmp_path):
-    claim = "safety is_taken{}: forall w in worker: forall s in server: w.leads implies not s.is_free"
-    refuse = generate(write_lease(counts_from_request=False, more=claim.format(" without pause")), tmp_path)
-    assert refuse((1, 2), "worker1").startswith("exclusive: ")
-    assert refuse((1, 2), "worker1", exclusive=False) == ""
-    with pytest.raises(api.UnsafeSpecError, match="is_taken"):
-        generate(write_lease(counts_from_request=False, more=claim.format("")), tmp_path)
+def test_only_a_built_in_model_gives_up_a_further_property_with_its_lease():
+    built_in = api.load("kubernetes_lease")
+    edited = api.parse(built_in.source.text.replace("s.holder == c\n", "c == s.holder\n"))
+    assert ["the_leader_is_in_the_object" in list_lease_claims(spec, spec) for spec in (built_in, edited)] == [
+        True,
+        False,
+    ]
 
 
 @pytest.mark.usefixtures("without_proofs")
