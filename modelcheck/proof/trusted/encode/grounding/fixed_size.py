@@ -166,9 +166,11 @@ class Grounder:
             values = self.list_finite_values(variable.sort)
             if values is not None:
                 rest = tuple(v for v in variables if v is not variable)
-                return logic.conjunction(
-                    self._expand_forall(rest, logic.substitute(body, {variable: v}), entries, others) for v in values
+                # An inner quantifier over the messages of this process has a guard only now.
+                cases = (
+                    self.without_quantifiers(logic.substitute(body, {variable: v}), entries, others) for v in values
                 )
+                return logic.conjunction(self._expand_forall(rest, case, entries, others) for case in cases)
         return logic.for_all(variables, body)
 
 
