@@ -49,6 +49,8 @@ def iter_clock_advice(proof: Proof) -> Iterator[str]:
             f"If safety relies on `{pair.promise.timer}` outlasting `{pair.lease.timer}`, a clause must compare their "
             f"`elapsed` times. For a lease of that kind with all its clauses, run `oneleader prove {WATCHED_LEASE} -v`."
         )
+    elif any(clock.index is not None for clock in clocks.timers):
+        yield "The search does not compare indexed timers. For clauses that do, run `oneleader prove session_queue -v`."
     elif not clocks.pauses:
         yield "No timer is sure to outlast another by a whole tick, so none were compared. Try a shorter `tick`."
     elif any(ir.FaultKind.PAUSE in claim.without for claim in proof.original.properties):
