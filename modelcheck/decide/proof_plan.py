@@ -7,6 +7,7 @@ between them. The safety proof and the explanation have their own tables, in `pr
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -76,7 +77,8 @@ def _listen(inquiry: Inquiry, on_verdict: Callable[[Verdict], None]) -> Listener
 
 def _may_seek_violation(inquiry: Inquiry) -> bool:
     task = inquiry.task
-    is_open = task.has_failed or (task.options.search and task.best_proof is None)
+    lacks_size = task.proof is not None and not task.proof.proved
+    is_open = task.has_failed or lacks_size or (task.options.search and task.best_proof is None)
     return is_open and task.purpose.seeks_violation and not inquiry.has_sought_violation
 
 
@@ -283,6 +285,7 @@ LATER_STEPS: tuple[Step, ...] = (
         _run_other_checks,
         _has_other_checks,
         deadline=lambda inquiry: time.monotonic() + inquiry.task.options.search_seconds / 2,
+        budget=lambda inquiry: budgets.LATE_CHECKS_SECONDS if inquiry.task.is_proved_ahead else math.inf,
     ),
 )
 
@@ -315,7 +318,7 @@ def tabulate_proof(
     # A violation that concerns these sizes is the `failure`.
     checked = state_verdicts([verdict for verdict in verdicts if verdict.answer is not Answer.VIOLATED])
     facts = (
-        *(() if is_refuted and not proof.proved else state_safety(proof)),
+        *(() if is_refuted and not proof.is_sufficient else state_safety(proof)),
         *state_recovery(protocol, proof.recovery, timely),
         *(fact for fact in checked if fact.scope.sizes in sizes),
         *state_failure(protocol, failure),
@@ -329,7 +332,7 @@ def enter_proof(inquiry: Inquiry, proof: Proof, *, is_finished: bool = True) -> 
     If the work `is_finished`, those of its failures that a comparison could not improve on are final.
     """
     task, options = inquiry.task, inquiry.task.options
-    proof = proof.attribute_to(task.original)
+    proof = replace(proof.attribute_to(task.original), is_any_optional=options.is_any_optional)
     check_proof_against_text(proof)
     check_request(proof, options.sizes, options.network, options.faults)
     may_be_final = is_finished and options.search and options.seconds >= ProofOptions().seconds

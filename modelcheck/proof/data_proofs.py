@@ -1,53 +1,57 @@
-"""Prove an election's properties about application data with the relational search, the fixed sizes first."""
+"""Prove an election's properties about application data over sorted runs, the fixed sizes first."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import nullcontext, suppress
 from dataclasses import replace
+from functools import partial
 
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.cpu_budget import CpuBudget
+from oneleader.modelcheck.base.jobs import start_on_free_core
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
-from oneleader.modelcheck.base.store.result_cache import NO_CACHE
 from oneleader.modelcheck.native.errors import NATIVE_ERRORS
 from oneleader.modelcheck.proof.invariants.common.clause_source import FIRST_SIZE
-from oneleader.modelcheck.proof.invariants.common.inferred_clauses import (
-    FoundClauses,
-    ProposedInvariant,
-    phrase_invariant,
-)
-from oneleader.modelcheck.proof.invariants.common.search import SAMPLED_SIZES, Invariant, PausedError
-from oneleader.modelcheck.proof.invariants.data.search import DataInvariantSearch
+from oneleader.modelcheck.proof.invariants.common.inferred_clauses import ProposedInvariant
+from oneleader.modelcheck.proof.invariants.data.facts import Facts
+from oneleader.modelcheck.proof.invariants.data.learner import Learner
+from oneleader.modelcheck.proof.invariants.data.obstacle import describe_obstacle
+from oneleader.modelcheck.proof.invariants.data.order import extract_spec, find_sorting, keep_all_messages
+from oneleader.modelcheck.proof.invariants.data.proposal import propose_invariant
+from oneleader.modelcheck.proof.invariants.data.search import DataSearch, StuckError
 from oneleader.modelcheck.proof.search.attempts import (
-    ONLY_FIXED_SIZES,
     TRIAL_SECONDS,
     Attempts,
-    list_unfinished_sizes,
+    make_blank_proof,
     make_proof,
     make_setting,
 )
-from oneleader.modelcheck.proof.search.data_properties import find_election_clauses
-from oneleader.modelcheck.proof.search.searches import make_search_settings
 from oneleader.modelcheck.proof.trusted.clauses import append_clauses
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK
-from oneleader.modelcheck.proof.trusted.result import Proof
-from oneleader.modelcheck.proof.trusted.scope import Assumptions
+from oneleader.modelcheck.proof.trusted.result import OpenStep, Proof
+from oneleader.modelcheck.proof.trusted.rewrites.majorities import declare_majorities
+from oneleader.modelcheck.proof.trusted.scope import Assumptions, expand_size
 from oneleader.modelcheck.proof.trusted.solving.discharge import discharge
-from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProof
+from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProof, describe_disjoint_quorums
+from oneleader.modelcheck.semantics.initial_states import is_size_allowed
+from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.protocol import Protocol
 
 NAME = "the search for an invariant about data"
+SEARCHED_SIZES = (3, 5, 4, 2, 1)
+"""In this order. Five processes need the most further clauses, and four then rarely need any."""
+SEED = 0
 
 
 def prove_data_properties(attempts: Attempts, emit: Callable[[Proof], None], run: RunContext) -> None:
-    """Search for an invariant, and pass a proof to `emit` whenever it covers another size. Raises like `run.check`."""
+    """Pass a proof to `emit` whenever it covers another size, or one with its `open_step`. Raises like `run.check`."""
     assumptions = attempts.assumptions
     assumptions = assumptions if assumptions.network.is_growing_set else replace(assumptions, network=WEAKEST_NETWORK)
     try:
-        if (invariant := _find_invariant(attempts, assumptions, run)) is not None:
-            _prove_sizes(attempts, phrase_invariant(attempts.protocol, invariant, frozenset()), assumptions, emit, run)
+        if (invariant := _find_invariant(attempts, assumptions, emit, run)) is not None:
+            _prove_sizes(attempts, invariant, assumptions, emit, run)
     except UnprovableError as error:
         run.report(f"{NAME} does not support {error.reason}")
     except NATIVE_ERRORS as error:
@@ -56,33 +60,85 @@ def prove_data_properties(attempts: Attempts, emit: Callable[[Proof], None], run
         run.report(f"{NAME} has found clauses that the language cannot express")
 
 
-def _find_invariant(attempts: Attempts, assumptions: Assumptions, run: RunContext) -> Invariant | None:
+def _choose_sizes(attempts: Attempts, assumptions: Assumptions) -> list[int]:
+    """Return the sizes of the small clusters. Those that stand in for a larger size are among them."""
+    requested = attempts.options.sizes
+    is_open_ended = any(size not in SEARCHED_SIZES for size in requested)
+
+    def may_hold(size: int) -> bool:
+        setting = make_setting(attempts.protocol, size, assumptions)
+        counts = tuple(count or size for count in expand_size(attempts.protocol, size))
+        return (
+            setting.has_enough_values
+            and is_size_allowed(attempts.protocol, counts)
+            and not describe_disjoint_quorums(setting)
+        )
+
+    wanted = (
+        size
+        for size in SEARCHED_SIZES
+        if size in requested or size == FIRST_SIZE or (is_open_ended and size > FIRST_SIZE)
+    )
+    return list(filter(may_hold, wanted))
+
+
+def _find_invariant(
+    attempts: Attempts, assumptions: Assumptions, emit: Callable[[Proof], None], run: RunContext
+) -> ProposedInvariant | None:
     """Return the invariant of as many sizes as the time allows."""
-    protocol, options = attempts.protocol, attempts.options
-    largest = max(size or SAMPLED_SIZES[-1] for size in options.sizes)
-    sizes = [size for size in SAMPLED_SIZES if FIRST_SIZE < size <= largest]
-    sizes += [size for size in SAMPLED_SIZES if size < FIRST_SIZE and size in options.sizes]
-    settings = make_search_settings(protocol, assumptions)
-    settings = {size: setting for size, setting in settings.items() if size in (FIRST_SIZE, *sizes)}
-    inherited = find_election_clauses(protocol) if options.uses_built_in_clauses else ()
-    limited = replace(run, cache=NO_CACHE).within_cpu(budgets.DATA_SEARCH_SECONDS + budgets.DATA_EXTENSION_SECONDS)
-    first_turn = CpuBudget(budgets.DATA_SEARCH_SECONDS)
+    if not (sizes := _choose_sizes(attempts, assumptions)):
+        return None
+    protocol = declare_majorities(attempts.protocol)
+    setting = make_setting(protocol, sizes[0], assumptions)
+    limited = run.within_cpu(budgets.DATA_SEARCH_SECONDS)
+    searches: list[DataSearch] = []
     invariant = None
-    with suppress(OutOfTimeError, PausedError):
-        search = DataInvariantSearch(inherited, settings, limited)
-
-        def read_clauses() -> FoundClauses:
-            phrased = phrase_invariant(protocol, search.list_inductive_parts(), frozenset())
-            return FoundClauses(phrased.declarations, assumptions.network)
-
-        options.observer.on_search(read_clauses)
-        invariant = search.find_invariant(should_pause=lambda: first_turn.seconds_left <= 0)
-        for size in sizes if invariant is not None else ():
-            if (extended := search.extend_invariant(size)) is None:
-                break
-            invariant = extended
+    needs_all_messages = False
+    for facts in _iter_variants(extract_spec(setting)):
+        if facts.sorting.is_sorted and needs_all_messages:
+            continue
+        with suppress(OutOfTimeError, StuckError):
+            limited.check()
+            learner = Learner(facts, sizes, SEED, limited)
+            if violated := learner.drop_violated_worlds():
+                cause = "is false, or depends on a message without a term" if facts.sorting.is_sorted else "is false"
+                run.report(f"{NAME} suggests that {violated} {cause}")
+                needs_all_messages = True
+                continue
+            searches.append(search := DataSearch(learner))
+            own = [claim.name for claim in facts.flow.claims]
+            # The election comes first, so that its clauses have no accidental premises about the data.
+            search.add_goals([name for name in search.first_world.instances.holds if name not in own])
+            search.prove(len(learner.worlds))
+            search.add_goals([*own, FAILURE])
+            for count, world in enumerate(learner.worlds, 1):
+                search.prove(count)
+                invariant = propose_invariant(facts, search, setting, protocol)
+                run.report(f"{len(invariant.declarations)} clauses are inductive for {world.cluster.size} processes")
+        if invariant is not None:
+            break
+    if searches and invariant is None and (step := _find_open_step(searches[0], run)) is not None:
+        emit(replace(make_blank_proof(attempts), open_step=step))
     run.check()
     return invariant
+
+
+def _iter_variants(spec: Protocol) -> Iterator[Facts]:
+    """Yield the quickest form of the search, one that sees the votes of earlier terms, and one without sorting."""
+    if (sorting := find_sorting(spec)) is not None:
+        yield (facts := Facts(spec, sorting))
+        yield Facts(spec, replace(sorting, closed=sorting.closed - facts.flow.ballots, has_history=True))
+    yield Facts(spec, keep_all_messages(spec))
+
+
+def _find_open_step(search: DataSearch, run: RunContext) -> OpenStep | None:
+    with suppress(OutOfTimeError):
+        brief = run.without_deadline().within_cpu(budgets.LAST_COUNTEREXAMPLE_SECONDS)
+        if (obstacle := search.find_obstacle(brief)) is not None:
+            settled = search.list_settled()
+            names = tuple(goal for goal in search.goals if goal in settled and goal != FAILURE)
+            return OpenStep(obstacle.world.cluster.size, obstacle.goal, names, describe_obstacle(obstacle))
+    return None
 
 
 def _prove_sizes(
@@ -92,28 +148,34 @@ def _prove_sizes(
     emit: Callable[[Proof], None],
     run: RunContext,
 ) -> None:
-    """Prove one size after another, until one fails."""
-    options, extended = attempts.options, append_clauses(attempts.protocol, invariant.declarations)
-    unfinished = list_unfinished_sizes(extended, options, assumptions)
-    results = {item.size: item if item.size else replace(item, refused=ONLY_FIXED_SIZES) for item in unfinished}
+    """Prove the fixed sizes and try any number of processes. Another core takes the later half, if one is free."""
+    options = attempts.options
+    extended = append_clauses(attempts.protocol, invariant.declarations)
+    results = {item.size: item for item in make_blank_proof(attempts).sizes}
 
-    def solve(size: int | None, seconds: float, limited: RunContext) -> SizeProof:
-        setting = make_setting(extended, size, assumptions)
-        return discharge({size: setting}, invariant.clauses, seconds, limited, needs=invariant.needs)[0]
+    def solve(sizes: Sequence[int | None], on_solved: Callable[[SizeProof], None], own: RunContext) -> None:
+        for size in sizes:
+            seconds = options.seconds if size else min(options.seconds, TRIAL_SECONDS)
+            limited = own.within_cpu(budgets.DATA_PROOF_SECONDS if size else budgets.DATA_ANY_NUMBER_SECONDS)
+            settings = {size: make_setting(extended, size, assumptions)}
+            (result,) = discharge(settings, invariant.clauses, seconds, limited, needs=invariant.needs)
+            if not result.proved and not (size and result.refused):
+                return
+            on_solved(result)
 
     def record(result: SizeProof) -> None:
         results[result.size] = result
         proof = make_proof(extended, invariant.clauses, tuple(results.values()), assumptions)
         emit(replace(proof, original=attempts.protocol, inferred=invariant.declarations))
 
-    for size in sorted(filter(None, options.sizes), key=lambda size: (size < FIRST_SIZE, size)):
-        result = solve(size, options.seconds, run.within_cpu(budgets.DATA_PROOF_SECONDS))
-        if not result.proved and not result.refused:
-            return
-        record(result)
-    if None in results:
-        with suppress(OutOfTimeError):
-            result = solve(None, min(options.seconds, TRIAL_SECONDS), run.within_cpu(budgets.DATA_ANY_NUMBER_SECONDS))
-            if result.proved:
+    sizes = sorted(options.sizes, key=lambda size: (size is None, (size or 0) < FIRST_SIZE, size))
+    half = (len(sizes) + 1) // 2
+    beside = start_on_free_core(partial(solve, sizes[half:]), run) if sizes[half:] else nullcontext()
+    with suppress(OutOfTimeError), beside as job:
+        solve(sizes if job is None else sizes[:half], record, run)
+        if job is not None:
+            for result in job.follow(run):
                 record(result)
-        run.check()
+            if job.error is not None:
+                raise job.error
+    run.check()

@@ -29,6 +29,7 @@ from oneleader.modelcheck.proof.search.attempts import (
     make_setting,
 )
 from oneleader.modelcheck.proof.search.observer import Observer
+from oneleader.modelcheck.proof.search.sorted_clauses import add_order
 from oneleader.modelcheck.proof.search.stored_invariants import list_stored_invariants
 from oneleader.modelcheck.proof.trusted.clauses import append_clauses
 from oneleader.modelcheck.proof.trusted.encode.claims import MINORITY_CANNOT_ELECT
@@ -126,7 +127,8 @@ def check_own_clauses(protocol: Protocol, options: ProofOptions, run: RunContext
     names = [claim.name for claim in claims if claim.kind in IN_EVERY_STATE]
     inherited = FoundClauses(options.inherited, assumptions.network)
     extended = append_clauses(protocol, inherited.declarations)
-    candidate = make_proof(extended, [*names, *(clause.name for clause in options.inherited)], (), assumptions)
+    clauses = [*names, *(clause.name for clause in options.inherited)]
+    candidate = make_proof(extended, add_order(clauses, make_setting(extended, size, assumptions)), (), assumptions)
     return check_clauses(_set_original(candidate, protocol, inherited), size, reversed(names), run)
 
 

@@ -17,12 +17,10 @@ from oneleader.modelcheck.proof.invariants.common.inferred_clauses import Propos
 from oneleader.modelcheck.proof.invariants.ic3.search import AbstractViolationError, LemmaSearch, NoProgressError
 from oneleader.modelcheck.proof.other_properties import PROVABLE_KINDS, keep_proved_sizes
 from oneleader.modelcheck.proof.search.attempts import (
-    ONLY_FIXED_SIZES,
     Attempts,
     ProofOptions,
     count_proved_sizes,
-    list_unfinished_sizes,
-    make_proof,
+    make_blank_proof,
     make_setting,
 )
 from oneleader.modelcheck.proof.search.data_properties import relates_processes
@@ -62,14 +60,13 @@ class FixedSizeProver:
         self._protocol, self._assumptions, self._blamed = attempts.protocol, attempts.assumptions, attempts.blamed
         self._options = replace(attempts.options, observer=Observer())
         self._has_templates, self._report = attempts.is_searchable, emit
+        self._blank = make_blank_proof(attempts)
         self._latest: Proof | None = None
         self._is_stored = False
 
     def run(self, run: RunContext) -> None:
         """Prove one size after another, until one fails. Raises like `run.check`."""
-        sizes = list_unfinished_sizes(self._protocol, self._options, self._assumptions)
-        sizes = tuple(size if size.size else replace(size, refused=ONLY_FIXED_SIZES) for size in sizes)
-        blank = make_proof(self._protocol, (), sizes, self._assumptions)
+        blank = self._blank
         fixed = tuple(filter(None, self._options.sizes))
         blank = replace(blank, reduced=self._prove_fewer_properties(fixed, run) if self._has_templates else None)
         if blank.reduced is not None:
@@ -94,10 +91,9 @@ class FixedSizeProver:
         if self._is_stored and None in self._options.sizes:
             self._extend_to_any_number(run)
 
-    def add_reduced_proof(self, proof: Proof, run: RunContext) -> None:
-        """Add to the proof of another search the properties that the templates prove for any number of processes."""
-        if (reduced := self._prove_fewer_properties(self._options.sizes, run)) is not None:
-            self._emit(replace(proof, reduced=reduced))
+    def prove_election(self, run: RunContext, *, may_search: bool) -> Proof | None:
+        """Prove the properties that a stored invariant covers. If it `may_search`, try templates too."""
+        return self._prove_fewer_properties(self._options.sizes, run, may_search=may_search)
 
     def _emit(self, news: News) -> None:
         if isinstance(news, Proof):
@@ -137,7 +133,9 @@ class FixedSizeProver:
             smaller = omit_properties(self._protocol, omitted)
             FixedSizeProver(Attempts(smaller, options, self._assumptions, is_searchable=False), emit).run(run)
 
-    def _prove_fewer_properties(self, stored_sizes: tuple[int | None, ...], run: RunContext) -> Proof | None:
+    def _prove_fewer_properties(
+        self, stored_sizes: tuple[int | None, ...], run: RunContext, *, may_search: bool = True
+    ) -> Proof | None:
         """Leave out the properties on which the most promising search fails, until it proves the others."""
         own = [claim for claim in self._protocol.properties if claim.kind in PROVABLE_KINDS]
         omitted, blamed = {claim.name for claim in own if claim.without}, self._blamed
@@ -153,7 +151,7 @@ class FixedSizeProver:
                 if self._options.reuses_invariant:
                     inner.best = prove_from_stored(inner.protocol, replace(self._options, sizes=stored_sizes), limited)
                     self._is_stored = inner.best is not None
-                if inner.best is None:
+                if inner.best is None and may_search:
                     plan_searches(inner.protocol, inner.assumptions)[0].attempt(inner, limited)
             run.check()
             if (best := inner.best or inner.unfinished) is not None and (proved := keep_proved_sizes(best)).sizes:

@@ -70,6 +70,16 @@ class Induction:
         return plan_searches(attempts.protocol, attempts.assumptions) if attempts.is_searchable else []
 
     @cached_property
+    def optional_budget(self) -> CpuBudget:
+        """The time for any number of processes, from the moment at which nothing else remains to be proved."""
+        return CpuBudget(0.0 if self.is_about_data else budgets.OPTIONAL_SIZE_SECONDS)
+
+    @property
+    def is_satisfied(self) -> bool:
+        """Whether all required sizes are proved, and the optional one has had its time."""
+        return self.side.lacks_only_optional_size and self.optional_budget.seconds_left <= 0
+
+    @cached_property
     def is_about_data(self) -> bool:
         """Whether the templates will probably fail, so that the other searches go first."""
         return self.side.is_wanted and has_data_property(self.attempts.protocol)
@@ -126,7 +136,7 @@ def _iter_steps(task: Induction, run: RunContext) -> Iterator[Step]:
 
 def _iter_turn(task: Induction, turn: Turn) -> Iterator[Step]:
     attempts, budget = task.attempts, CpuBudget(turn.cpu_seconds())
-    attempts.should_pause = lambda: budget.seconds_left <= 0 or not turn.applies(task)
+    attempts.should_pause = lambda: budget.seconds_left <= 0 or not turn.applies(task) or task.is_satisfied
     while not attempts.should_pause() and not task.side.is_decisive and task.queue:
         search = task.queue[0]
         if not (search.is_slow and attempts.has_stalled):
@@ -148,7 +158,8 @@ def _search_data_clauses(task: Induction, run: RunContext) -> Reason:
 def _may_search_data(task: Induction, *, relates_processes: bool = False) -> bool:
     """Return whether the search can read the spec, and whether a property `relates_processes` is as given."""
     protocol = task.attempts.protocol
-    is_readable = task.side.is_open and suits_data_search(protocol, task.attempts.assumptions)
+    is_open = task.side.is_open and not task.attempts.options.has_searched_data
+    is_readable = is_open and suits_data_search(protocol, task.attempts.assumptions)
     return is_readable and bool(list_relating_properties(protocol)) == relates_processes
 
 
@@ -170,7 +181,7 @@ def _examine(task: Induction, run: RunContext) -> Reason:
 
 def _needs_examination(task: Induction) -> bool:
     is_wanted = task.handover is not None and not task.handover.is_started
-    return is_wanted and not task.side.is_complete and bool(task.queue)
+    return is_wanted and not task.side.is_complete and not task.side.lacks_only_optional_size and bool(task.queue)
 
 
 def _is_out_of_time(attempts: Attempts) -> bool:
@@ -238,8 +249,8 @@ PLAN: tuple[Step | Turn, ...] = (
     ),
     # The searches
     Turn(lambda: budgets.FIRST_TURN_SECONDS, lambda task: not task.is_about_data and task.attempts.blamed is None),
-    START_IC3,
     _limit_to_half(replace(SEARCH_DATA, applies=partial(_may_search_data, relates_processes=True))),
+    START_IC3,
     _limit_to_half(SEARCH_DATA, lambda: budgets.BRIEF_DATA_SEARCH_SECONDS),
     _limit_to_half(
         replace(RUN_IC3, applies=lambda task: task.is_about_data and task.side.can_start),
@@ -265,6 +276,31 @@ PLAN: tuple[Step | Turn, ...] = (
         lambda attempts: attempts.best is None,
     ),
 )
+
+
+def prove_about_data(protocol: Protocol, options: ProofOptions, run: RunContext) -> Proof | None:
+    """Take only the search for clauses about data from the plan. Return its proof if that covers the fixed sizes."""
+    attempts = Attempts(protocol, options, resolve_assumptions(protocol, options.network, options.faults))
+    with closing(SideSearch(attempts, run)) as side:
+        side.search_data_clauses(run)
+        proof = side.finish(run) if side.is_complete else None
+    if not isinstance(proof, Proof):
+        return None
+    assert covers_network(protocol, attempts.assumptions, proof.network)
+    reduced = attempts.reduced
+    # A verdict names one network, which the reduced proof must cover.
+    is_useful = reduced is not None and reduced.claimed_network.is_growing_set and not proof.proved
+    return replace(proof, reduced=reduced if is_useful else None)
+
+
+def starts_with_data(protocol: Protocol, options: ProofOptions) -> bool:
+    """Return whether `prove_about_data` is the first search of the plan, and nothing would follow its success."""
+    assumptions = resolve_assumptions(protocol, options.network, options.faults)
+    attempts = Attempts(protocol, options, assumptions)
+    if options.requires_any or not suits_data_search(protocol, assumptions) or has_stored_proof(attempts):
+        return False
+    is_plain = not own_clauses.has_own_invariant(attempts) and not list_restricted_groups(protocol, assumptions)
+    return is_plain and not changes_members(attempts) and has_data_property(protocol)
 
 
 def _prove_group(attempts: Attempts, run: RunContext, handover: Handover | None) -> Proof:

@@ -13,6 +13,7 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from dataclasses import replace
 
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.jobs import Job, start_on_free_core
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.base.scheduler import Reason
@@ -20,7 +21,13 @@ from oneleader.modelcheck.base.store.earlier_runs import may_reuse
 from oneleader.modelcheck.proof.explain.counterexamples import Refutation, describe_violation, make_refutation
 from oneleader.modelcheck.proof.fixed_sizes import NAME, FixedSizeProver, News
 from oneleader.modelcheck.proof.invariants.ic3.system import find_unsupported
-from oneleader.modelcheck.proof.search.attempts import Attempts, count_proved_sizes, rank_reduced_proof
+from oneleader.modelcheck.proof.search.attempts import (
+    Attempts,
+    count_proved_sizes,
+    has_fixed_sizes,
+    make_blank_proof,
+    rank_reduced_proof,
+)
 from oneleader.modelcheck.proof.search.stored_proofs import save_proof
 from oneleader.modelcheck.proof.trusted.result import Proof
 
@@ -44,7 +51,7 @@ class SideSearch:
     @property
     def is_complete(self) -> bool:
         """Whether it has proved every fixed size, or refuted the spec."""
-        return self._refutation is not None or _has_fixed_sizes(self.proof)
+        return self._refutation is not None or has_fixed_sizes(self.proof)
 
     @property
     def is_decisive(self) -> bool:
@@ -70,8 +77,12 @@ class SideSearch:
         return self.is_wanted and not self.is_complete and not self._is_needless
 
     @property
+    def lacks_only_optional_size(self) -> bool:
+        return self._attempts.options.is_any_optional and (self.is_complete or self._is_needless)
+
+    @property
     def _is_needless(self) -> bool:
-        return any(map(_has_fixed_sizes, (self._attempts.best, self._attempts.unfinished, self._attempts.own)))
+        return any(map(has_fixed_sizes, (self._attempts.best, self._attempts.unfinished, self._attempts.own)))
 
     def start_job(self) -> None:
         """Start the search on another core, if one is free."""
@@ -83,14 +94,31 @@ class SideSearch:
         # It imports the native engine, which most proofs do not need.
         from oneleader.modelcheck.proof.data_proofs import prove_data_properties
 
-        def receive(proof: Proof) -> None:
-            self._receive(proof)
-            if _has_fixed_sizes(proof):
-                self.close()
+        def prove_election(emit: Callable[[News], None], own: RunContext) -> None:
+            if (reduced := prover.prove_election(own, may_search=False)) is not None:
+                emit(replace(make_blank_proof(attempts), reduced=reduced))
 
-        prove_data_properties(self._attempts, receive, self.watch(run))
-        if self.proof is not None and self.is_complete and not self.is_decisive and self.proof.reduced is None:
-            FixedSizeProver(self._attempts, self._receive).add_reduced_proof(self.proof, run)
+        attempts = self._attempts
+        prover = FixedSizeProver(attempts, self._receive)
+        is_beside = False
+        if attempts.reduced is None and self._worker is None:
+            self._worker = self._cleanup.enter_context(start_on_free_core(prove_election, run))
+            if not (is_beside := self._worker is not None):
+                prove_election(self._receive, run)
+        prove_data_properties(attempts, self._receive, self.watch(run))
+        while is_beside and self._collect():
+            run.check()
+            time.sleep(POLL_SECONDS)
+        if self.proof is None or not self.is_complete:
+            return
+        self.close()
+        self.proof = replace(self.proof, reduced=attempts.reduced)
+        if not self.is_decisive and attempts.reduced is None:
+            limited = run if attempts.options.requires_any else run.within_cpu(budgets.OPTIONAL_SIZE_SECONDS)
+            with suppress(OutOfTimeError):
+                if (reduced := prover.prove_election(limited, may_search=True)) is not None:
+                    self._receive(replace(self.proof, reduced=reduced))
+            run.check()
 
     def run_here(self, run: RunContext) -> None:
         """Search in this process. If `run` stops that, the search may be started again."""
@@ -166,7 +194,3 @@ class SideSearch:
             attempts.options.observer.on_proof(news)
         else:
             self._refutation = make_refutation(attempts.protocol, attempts.options, describe_violation(news))
-
-
-def _has_fixed_sizes(proof: Proof | None) -> bool:
-    return proof is not None and all(size.proved for size in proof.sizes if size.size is not None)

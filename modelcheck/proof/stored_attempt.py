@@ -1,13 +1,22 @@
-"""Prove a spec from its stored invariants, on another core while its first check runs."""
+"""Prove a spec from its stored invariants, or by the search about its data, while its first check runs."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from contextlib import ExitStack
+import os
+import threading
+import time
+from collections.abc import Callable, Iterable
+from contextlib import ExitStack, suppress
 from dataclasses import replace
+from functools import partial
+from typing import NamedTuple
 
+from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.base.cpu_budget import CpuBudget
 from oneleader.modelcheck.base.jobs import Job, has_free_core, start_on_free_core
-from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
+from oneleader.modelcheck.base.store.earlier_runs import may_reuse
+from oneleader.modelcheck.proof.induction import prove_about_data, starts_with_data
 from oneleader.modelcheck.proof.purpose import AddRecovery
 from oneleader.modelcheck.proof.search import own_clauses
 from oneleader.modelcheck.proof.search.attempts import (
@@ -22,12 +31,20 @@ from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.solvers import require_solvers
 from oneleader.spec.protocol import Protocol
 
-_News = tuple[Proof | None, bool]
-"""A proof, and whether it is the final result."""
+POLL_SECONDS = 0.1
+
+
+class _Result(NamedTuple):
+    proof: Proof | None
+    has_searched: bool
 
 
 class StoredAttempt:
-    """The proof from a stored invariant and its recovery proof, which may run while the first check does."""
+    """The proof from a stored invariant and its recovery proof, which may run while the first check does.
+
+    Attributes:
+        has_searched: Whether the other core has gone on with the search for clauses about data.
+    """
 
     def __init__(
         self,
@@ -38,32 +55,68 @@ class StoredAttempt:
     ) -> None:
         self._add_recovery = add_recovery
         self.previous = previous
+        self.has_searched = False
         self._protocol = protocol
         self._options = options
-        self._job: Job[_News] | None = None
+        self._job: Job[Proof | _Result] | None = None
+        self._result: _Result | None = None
         self._cleanup = ExitStack()
 
-    def start(self, run: RunContext) -> None:
-        """Start both proofs on another core, if there is one and any invariant fits the spec."""
+    def start(self, run: RunContext) -> RunContext:
+        """Start both proofs on another core, if there is one and any invariant fits the spec.
 
-        def prove_ahead(emit: Callable[[_News], None], ahead: RunContext) -> None:
-            options = replace(self._options, observer=Observer(lambda proof: emit((proof, False))))
-            emit((self._prove(options, ahead), True))
+        Return the context for the first check, which publishes the results of a search as they arrive.
+        """
+        if not has_free_core(run) or not (self.previous or any(list_stored_invariants(self._protocol))):
+            return run
+        may_search = starts_with_data(self._protocol, replace(self._options, reuses_invariant=may_reuse(run)))
+        self._job = self._cleanup.enter_context(start_on_free_core(partial(self._prove_ahead, may_search), run))
+        owner = os.getpid(), threading.get_ident()
+        next_poll = time.monotonic()
 
-        if has_free_core(run) and (self.previous or any(list_stored_invariants(self._protocol))):
-            self._job = self._cleanup.enter_context(start_on_free_core(prove_ahead, run))
+        def poll(may_block: bool) -> None:
+            nonlocal next_poll
+            if run.on_poll is not None:
+                run.on_poll(may_block)
+            if may_block and owner == (os.getpid(), threading.get_ident()) and time.monotonic() >= next_poll:
+                self._receive(() if self._job is None else self._job.take())
+                next_poll = time.monotonic() + POLL_SECONDS
+
+        return replace(run, on_poll=poll) if may_search else run
 
     def finish(self, run: RunContext) -> Proof | None:
         """Return a sufficient proof if there is one. The observer receives all results before that."""
-        if self._job is not None:
-            for proof, is_final in self._job.follow(run):
-                if is_final or proof is None:
-                    return proof
-                self._options.observer.on_proof(proof)
-        return self._prove(self._options, run)  # If the job has failed, this raises its error again.
+        job = self._job
+        self._job = None  # Polling would otherwise take its results out of order.
+        if job is not None:
+            self._receive(job.follow(run))
+        if self._result is None:
+            return self._prove(self._options, run)  # If the job has failed, this raises its error again.
+        self.has_searched = self._result.has_searched
+        return self._result.proof
 
     def close(self) -> None:
+        self._job = None
         self._cleanup.close()
+
+    def _receive(self, news: Iterable[Proof | _Result]) -> None:
+        for item in news:
+            if isinstance(item, _Result):
+                self._result = item
+                return
+            self._options.observer.on_proof(item)
+
+    def _prove_ahead(self, may_search: bool, emit: Callable[[Proof | _Result], None], run: RunContext) -> None:
+        allowance = CpuBudget(budgets.PROOF_AHEAD_SECONDS)
+        options = replace(self._options, observer=Observer(emit))
+        if (proof := self._prove(options, run)) is not None or not may_search:
+            emit(_Result(proof, has_searched=False))
+            return
+        with suppress(OutOfTimeError):
+            limited = run.until((time.monotonic() + options.search_deadline) / 2)
+            proof = prove_about_data(self._protocol, replace(options, reuses_invariant=may_reuse(run)), limited)
+        options = options.limit_recovery(allowance)
+        emit(_Result(proof and self._add_recovery(proof, options, run), has_searched=True))
 
     def _prove(self, options: ProofOptions, run: RunContext) -> Proof | None:
         require_solvers()

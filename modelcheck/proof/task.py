@@ -54,6 +54,7 @@ class ProofTask:
         should_save: Whether it has found an invariant that later runs may reuse.
         was_thorough: Whether its search has gone at least as far as that of a comparison would.
         quick_failure: The CPU time within which a failed proof needs no examination.
+        allowance: The CPU time after which little is left for optional work.
     """
 
     original: Protocol
@@ -74,6 +75,7 @@ class ProofTask:
     should_save: bool = False
     was_thorough: bool = False
     quick_failure: CpuBudget = field(default_factory=lambda: CpuBudget(budgets.QUICK_FAILURE_SECONDS))
+    allowance: CpuBudget = field(default_factory=lambda: CpuBudget(budgets.OPTIONAL_WORK_SECONDS))
     explanation_time: CpuAllowance = field(default_factory=lambda: CpuAllowance(budgets.EXPLANATION_SECONDS))
     findings: Findings = field(init=False)
 
@@ -89,7 +91,12 @@ class ProofTask:
     @property
     def is_built_in(self) -> bool:
         """Whether the invariant of a built-in spec has proved the spec."""
-        return self.stored_proof is not None and not self.is_reused
+        return self.stored_proof is not None and not self.is_reused and not self.is_proved_ahead
+
+    @property
+    def is_proved_ahead(self) -> bool:
+        """Whether the search beside the cheap search for a violation has succeeded."""
+        return self.stored_proof is not None and self.options.has_searched_data
 
     @property
     def violation_sizes(self) -> tuple[int | None, ...]:

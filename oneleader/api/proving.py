@@ -116,6 +116,12 @@ class ProofResult(Result):
         self.table = tabulate_proof(proof, failure, verdicts, timely)
 
     @property
+    def shown_failure(self) -> ProofFailure | None:
+        """The `failure`, unless the few lines of the proof's open step take the place of its chart."""
+        is_replaced = self.proof.open_step is not None and self.failure is not None and not self.failure.is_real
+        return None if is_replaced else self.failure
+
+    @property
     def answer(self) -> str:
         return ANSWERS[self.table.answer]
 
@@ -197,7 +203,7 @@ class ProofResult(Result):
         )
 
     def to_text(self) -> str:
-        trace = None if self.failure is None else self.failure.trace
+        trace = None if self.shown_failure is None else self.shown_failure.trace
         chart = "" if trace is None else Counterexample(trace).to_text() + "\n"
         return chart + "".join(f"{line}\n" for line in self.summarize())
 
@@ -207,7 +213,7 @@ class ProofResult(Result):
         compared = [*check_proof_against_text(self.proof).describe(), *skipped, ""] if verbose else []
         lines = describe_proof(
             self.proof,
-            self.failure,
+            self.shown_failure,
             self.seconds,
             self.warnings,
             verbose=verbose,
@@ -235,7 +241,7 @@ def prove(
     faults: str | None = None,
     query_seconds: float = 10.0,
     search_seconds: float = 600.0,
-    recovery_seconds: float = 600.0,
+    recovery_seconds: float | None = None,
     jobs: int | None = None,
     cancel: Event | None = None,
     progress: Progress = ignore,
@@ -246,8 +252,8 @@ def prove(
 
     Args:
         protocol: The spec, from `load` or `parse`.
-        sizes: The cluster sizes to prove: numbers from 1 to 15, and `"any"` for every size. By default, they are 3, 4,
-            5 and `"any"`, or the sizes that an `assume` allows.
+        sizes: The cluster sizes to prove: numbers from 1 to 15, and `"any"` for every size. By default, they are 3, 4
+            and 5, or the sizes that an `assume` allows. `"any"` is then attempted too, but is not required.
         clauses: The path of a file with `invariant` and `define` declarations to add to the spec.
         search: Whether to search for an invariant. If false, the spec's own clauses must be inductive.
         use_stored: Whether to try the invariants of the previous proof and of the built-in specs before the search.
@@ -255,7 +261,8 @@ def prove(
         faults: Faults to assume instead of the spec's, such as `"crash up to 2"`.
         query_seconds: The time limit for each solver query.
         search_seconds: The time limit for the searches for an invariant and a counterexample together.
-        recovery_seconds: The time limit for the recovery proofs, which follow the safety proof.
+        recovery_seconds: The time limit for the recovery proofs, which follow the safety proof. By default, it is 600
+            seconds if `sizes` includes `"any"`, and otherwise 20 seconds of CPU time.
         jobs: The number of cores to use. By default, as many are used as the free memory allows.
         cancel: An event that another thread can set to stop the call.
         progress: Called with a line of progress.
@@ -304,14 +311,15 @@ def plan_proof(
     faults: str | None,
     query_seconds: float,
     search_seconds: float,
-    recovery_seconds: float,
+    recovery_seconds: float | None,
 ) -> ProofPlan:
     """Validate the arguments of `prove`."""
     require_child_processes()
     extended = protocol if clauses is None else add_clauses(protocol, Path(clauses))
     require_positive("query_seconds", query_seconds)
     require_positive("search_seconds", search_seconds)
-    require_positive("recovery_seconds", recovery_seconds)
+    if recovery_seconds is not None:
+        require_positive("recovery_seconds", recovery_seconds)
     options = ProofOptions(
         sizes=choose_proof_sizes(protocol) if sizes is None else validate_sizes(sizes),
         network=None if network is None else parse_network(network, extended, "<network>"),
@@ -319,8 +327,8 @@ def plan_proof(
         search=search,
         seconds=query_seconds,
         search_seconds=search_seconds,
-        recovery_seconds=recovery_seconds,
-    )
+        recovery_seconds=recovery_seconds or ProofOptions().recovery_seconds,
+    ).with_optional_work(are_sizes_given=sizes is not None, has_recovery_limit=recovery_seconds is not None)
     with_time(
         extended, options.network or extended.network, extended.faults if options.faults is None else options.faults
     )
@@ -426,6 +434,7 @@ class ProofSession:
             check_guarantee_encoding(self._plan.protocol, None)
 
     def make_result(self, proof: Proof, failure: ProofFailure | None, warnings: tuple[str, ...] = ()) -> ProofResult:
+        proof = replace(proof, is_any_optional=self._plan.options.is_any_optional)
         is_open = not proof.proved and (failure is None or not failure.is_real)
         found = self.task.findings.list_clauses(proof) if is_open and self._plan.options.search else None
         timely = () if failure is not None and failure.is_real else self.inquiry.timely

@@ -151,6 +151,7 @@ def describe_trusted_base(evidence: Evidence) -> Iterator[Fact]:
         "guaranteed": bool(evidence.guarantees),
         "counters": evidence.has_rewritten_counters,
         "members": evidence.uses_membership_theorem,
+        "sorted": evidence.has_sorted_runs,
         "checked": bool(evidence.explorations),
         "violated": any(result.run is not None for result in evidence.refuted),
     }

@@ -25,6 +25,7 @@ from oneleader.modelcheck.proof.trusted.encode.obligations import (
     list_state_goals,
 )
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import has_order_entry
 from oneleader.modelcheck.proof.trusted.parallel import map_forked
 from oneleader.modelcheck.proof.trusted.scope import ANY, describe_sizes
 from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProblem
@@ -60,8 +61,9 @@ def justify_clauses(group: ClaimGroup, protocol: Protocol, run: RunContext) -> d
     if size is None or not clauses or has_learned or not group.assumptions.network.is_growing_set:
         return {}
     setting = group.setting(protocol, size.size)
-    if SizeProblem(int(size.size), setting, group.claims.invariant).has_quorums_of_messages:
-        return {}  # With such a clause, the solver takes minutes over these examples.
+    problem = SizeProblem(int(size.size), setting, group.claims.invariant)
+    if problem.has_quorums_of_messages or has_order_entry(problem.clauses):
+        return {}  # With such clauses, the solver takes minutes over these examples.
     run.report(f"finding out why each of {len(clauses)} clauses is needed")
     try:
         invariant = build_invariant(setting, group.claims.invariant)

@@ -18,6 +18,7 @@ from oneleader.modelcheck.evidence.facts import Method, Refuted, state_run
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.results import Reason, TimelyResult
 from oneleader.modelcheck.proof.trusted.certificate.manifest import CertificateContents
+from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import has_order_entry
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import MEMBERSHIP_THEOREM
 from oneleader.modelcheck.render.chart import render_chart
@@ -155,6 +156,8 @@ def collect_inputs(
         restored=tuple(name for entry in guarantees if entry.name is Guarantee.REJOIN for name in entry.basis.restored),
         has_rewritten_counters=certified is not None and certified.claimed.manifest.counters is not None,
         uses_membership_theorem=certified is not None and MEMBERSHIP_THEOREM in certified.claimed.manifest.invariant,
+        has_sorted_runs=certified is not None
+        and any(has_order_entry(group.claims.invariant) for group in certified.claimed.groups),
     )
     open_ledger(protocol, run).add(*evidence.further)
     measured = (*checker.measured, *(() if certified is None else certified.measured))

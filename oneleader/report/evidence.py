@@ -89,6 +89,7 @@ class Evidence:
         guarantees: The guarantees of the runtime that the certificate proves.
         has_rewritten_counters: Whether the certificate's invariant is about a form of the spec without vote counters.
         uses_membership_theorem: Whether the certificate relies on the model of membership change.
+        has_sorted_runs: Whether its induction covers only the runs that are sorted by term.
         largest_sizes: The most nodes that the proof of each guarantee covers, or None for any number.
         restored: The variables whose values must be confirmed before a node rejoins.
         deployment: The author's node configuration, if there is one.
@@ -109,6 +110,7 @@ class Evidence:
     guarantees: tuple[Guarantee, ...] = ()
     has_rewritten_counters: bool = False
     uses_membership_theorem: bool = False
+    has_sorted_runs: bool = False
     largest_sizes: tuple[tuple[Guarantee, int | None], ...] = ()
     restored: tuple[str, ...] = ()
     deployment: Deployment | None = None

@@ -14,6 +14,7 @@ from typing import assert_never
 
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax, types
+from oneleader.spec.analysis.latest import LATEST, expand_latest
 from oneleader.spec.compound import CompoundType, Shape, spell
 from oneleader.spec.lowering.ranges import widen_to_fit
 from oneleader.spec.source import Span
@@ -350,6 +351,8 @@ def _check_call(
             )
         if name in names.messages:
             raise names.report("E0308", f"`{name}` is a message", function.span, "a message has no value")
+        if name == LATEST:
+            return _check_latest(arguments, span, context, names)
         raise names.report_undeclared("E0213", "definition", function, [*names.definition_items, *BUILT_IN])
     hint = "the minimum of a set `S` is the `x` for which `forall y in S: x <= y`" if name in ("min", "max") else ""
     count(arguments, arities[name], span, name, names, hint)
@@ -392,6 +395,20 @@ def _check_call(
             return _check_timer_query(
                 name, arguments, ir.Self(types.ProcessType(context.kind), span), span, context, names
             )
+
+
+def _check_latest(
+    arguments: tuple[syntax.Expression, ...], span: Span, context: Context, names: Names
+) -> ir.Expression:
+    """Type-check `latest(t)`. The name is not reserved, so a declaration of the spec takes precedence."""
+    _require_property(LATEST, span, context, names)
+    count(arguments, 1, span, LATEST, names)
+    limit = check_number(arguments[0], context, names)
+    if names.term is None:
+        hint = "write the condition out, as in `forall n in node: n.term <= t`"
+        raise names.report("E0310", "`latest` needs a `leader` whose token is a `nat` variable", span, "here", hint)
+    kind, term = names.term
+    return expand_latest(names.create_local(syntax.Word(f"any_{kind}", span), types.ProcessType(kind)), term, limit)
 
 
 MAX_TIMER_TICKS = 1 << 20

@@ -83,6 +83,8 @@ class Names:
     """Names whose declaration is invalid. Their uses are not reported as further errors."""
     leading: str | None = None
     """The process type of the `leader` clause."""
+    term: tuple[str, str] | None = None
+    """That process type and its token, if the token is a `nat` variable."""
     has_leader: bool = False
     """Whether the spec has a `leader` clause, even one whose process type is unknown."""
     omissions: dict[str, tuple[Diagnostic, list[int]]] = field(default_factory=dict)

@@ -52,7 +52,7 @@ from oneleader.spec.typechecking.requirements import restrict_to_defined
 from oneleader.spec.typechecking.settings import check_fairness, check_faults, check_network, collect_checks
 from oneleader.spec.typechecking.size_limits import check_size_limits
 from oneleader.spec.typechecking.timing import CLOCK_WORDS, check_timing
-from oneleader.spec.types import BOOL, MapType, SetType
+from oneleader.spec.types import BOOL, NAT, MapType, SetType
 
 
 def load(path: Path | str) -> tuple[Protocol, tuple[Diagnostic, ...]]:
@@ -89,6 +89,7 @@ def build_symbol_table(file: syntax.File) -> Names:
     names = Names(file.source, check_expression, timed=bool(_select_items(file, syntax.TimedItem)))
     names.has_leader = bool(_select_items(file, syntax.LeaderItem))
     _collect_kinds(file, names)
+    names.term = _find_term(file, names)
     _collect_messages(file, names)
     _collect_definitions(file, names)
     _collect_procedures(file, names)
@@ -445,6 +446,15 @@ def _collect_procedures(file: syntax.File, names: Names) -> None:
             names.procedures[item.name.text] = (item, kind, parameters)
         except AlreadyReportedError:
             names.broken.add(item.name.text)
+
+
+def _find_term(file: syntax.File, names: Names) -> tuple[str, str] | None:
+    kind = names.kinds.get(_find_leader_kind(file, names) or "")
+    tokens = (item.token for item in _select_items(file, syntax.LeaderItem))
+    named = {token.word.text for token in tokens if isinstance(token, syntax.NameOf)}
+    if kind is None:
+        return None
+    return next(((kind.name, item.name) for item in kind.variables if item.name in named and item.type == NAT), None)
 
 
 def _find_leader_kind(file: syntax.File, names: Names) -> str | None:

@@ -11,7 +11,6 @@
 #define DEEPEST 100000 /* maximum steps from the initial state */
 #define FURTHER 2048 /* additional walks after a violation, to find a shorter trace */
 #define ROOT 1
-#define VISITED_STRIDE 8 /* of the states without a new feature, only every Nth is recorded */
 #define PAIRS (MODEL_PROCESSES * (MODEL_PROCESSES + 1) / 2)
 #define MODEL_FEATURES (MODEL_VIEWS * PAIRS)
 #define WALKED 6 /* extends enum status: the requested number of walks is complete */
@@ -86,7 +85,6 @@ struct walks {
     uint64_t *covered;
     uint8_t *witnessed;
     uint64_t *way; /* the trace of the violation */
-    uint64_t *visited, visited_count, visited_room; /* the caller's array for some of the states, or NULL */
 };
 
 static inline struct node *node_at(struct walks *s, uint64_t at) { return (struct node *)(s->nodes + at * NODE_BYTES); }
@@ -253,12 +251,6 @@ static void keep_way(struct walks *s, const struct walked *l)
     s->options.max_depth = length - 2 + l->in_step; /* from now on, look only for shorter traces */
 }
 
-static void record_state(struct walks *s, const uint64_t *state)
-{
-    if (s->visited_count < s->visited_room)
-        copy_state(s->visited + s->visited_count++ * MODEL_WORDS, state);
-}
-
 static void learn(struct walks *s, struct walked *l)
 {
     const uint32_t depth = node_at(s, l->begin)->depth;
@@ -291,8 +283,6 @@ static void learn(struct walks *s, struct walked *l)
             p->cost = l->costs[k];
             p->pair = (uint16_t)(i % PAIRS);
         }
-        if ((kept == k && k % 2 == 0) || k % VISITED_STRIDE == 0)
-            record_state(s, l->states + (uint64_t)k * MODEL_WORDS);
     }
 }
 
@@ -442,7 +432,6 @@ API int walks_run(struct walks *s)
     linked_model.check(w, node_at(s, ROOT)->state);
     forget_all(s);
     meet_state(s, hash_state(node_at(s, ROOT)->state), 0);
-    record_state(s, node_at(s, ROOT)->state);
     struct walked *l = s->round;
     l->begin = ROOT;
     if (is_violated(w, l)) {
@@ -465,39 +454,6 @@ API int walks_run(struct walks *s)
         linked_model.summarize(s->walkers[k].worker, &s->figures.bounds, s->covered, s->witnessed);
     s->finished = now();
     return s->status;
-}
-
-/* Have the walks store the initial state and a selection of the others, up to `room` in all. */
-API void walks_record(struct walks *s, uint64_t *states, uint64_t room)
-{
-    s->visited = states;
-    s->visited_room = room;
-}
-
-API uint64_t walks_recorded(struct walks *s) { return s->visited_count; }
-
-/* Take one walk from each of some states, and store the states that they visit. Returns their number, or -1 if a walk
- * violates a property. */
-API int64_t walks_branch(const uint64_t *starts, uint64_t count, uint32_t length, uint64_t seed, uint64_t *out)
-{
-    struct walker walker = {.worker = calloc(1, linked_model.worker_bytes)};
-    struct walked l = {0};
-    int64_t visited = 0;
-    for (uint64_t i = 0; walker.worker && i < count && !l.violated; i++) {
-        const uint64_t *state = starts + i * MODEL_WORDS;
-        struct bias bias = draw_bias(0, &seed);
-        for (uint32_t k = 0; k < length; k++) {
-            linked_model.check(walker.worker, state);
-            const uint64_t moves = list(&walker, state);
-            if (is_violated(walker.worker, &l) || moves == 0 || moves == UINT64_MAX)
-                break;
-            uint64_t *const next = out + visited++ * MODEL_WORDS;
-            take_move(&walker, &bias, &seed, next);
-            state = next;
-        }
-    }
-    walker_free(&walker);
-    return l.violated ? -1 : visited;
 }
 
 API void walks_cancel(struct walks *s) { atomic_store(&s->cancel, 1); }

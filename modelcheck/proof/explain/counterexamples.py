@@ -19,12 +19,13 @@ from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProve
 from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration
 from oneleader.modelcheck.proof.trusted.encode.claims import MINORITY_CANNOT_ELECT
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.trusted.encode.obligations import build_invariant, build_obligations, list_state_goals
+from oneleader.modelcheck.proof.trusted.encode.obligations import build_invariant, list_state_goals
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.scope import (
     describe_sizes,
     resolve_assumptions,
 )
+from oneleader.modelcheck.proof.trusted.solving.size_problem import build_proof_obligations
 from oneleader.modelcheck.search.options import EngineOptions, Options, build_default_options
 from oneleader.modelcheck.search.verdict import Result, Verdict
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
@@ -257,7 +258,7 @@ def _find_cti(proof: Proof, run: RunContext) -> ProofFailure | None:
         setting = proof.setting(size.size or CTI_SIZE)
         invariant = build_invariant(setting, proof.clauses)
         properties = tuple(c for c in list_state_goals(setting) if c.name != MINORITY_CANNOT_ELECT)
-        for obligation in build_obligations(setting, invariant):
+        for obligation in build_proof_obligations(replace(setting, fixes_actor=False), proof.clauses):
             if obligation.name in failed and MINORITY_CANNOT_ELECT not in obligation.name:
                 try:
                     cti = find_induction_counterexample(setting, obligation, invariant, properties, run=run)

@@ -47,14 +47,14 @@ def state_safety(proof: Proof, *, is_built_in: bool = False, is_final: bool = Fa
                 if name in proved.get(item.size, ()):
                     detail = Induction(proof.solver, is_built_in)
                     facts.append(Proved(name, scope, Method.INDUCTION, describe_exclusion(part.without), detail=detail))
-                else:
+                elif item.size in proof.required_sizes or not proof.is_sufficient:
                     detail = Induction(proof.solver, is_built_in, _describe_obstacle(item))
                     reason = item.refused or NOT_PROVED
                     facts.append(Open(name, scope, Method.INDUCTION, reason, is_final=is_final, detail=detail))
     if proof.wider is not None:
         names = {fact.name for fact in facts}  # Its spec also has the user's clauses.
         facts += (fact for fact in state_safety(proof.wider, is_built_in=is_built_in) if fact.name in names)
-    if not proof.proved and not any(isinstance(fact, Open) for fact in facts):
+    if not proof.is_sufficient and not any(isinstance(fact, Open) for fact in facts):
         scope = Scope.of_spec(proof.original, expand_size(proof.original, None))
         facts.append(Open("", scope, Method.INDUCTION, NOT_PROVED))
     return facts

@@ -22,7 +22,7 @@ from oneleader.modelcheck.proof.search.attempts import (
     rank_reduced_proof,
 )
 from oneleader.modelcheck.proof.search.observer import Observer
-from oneleader.modelcheck.proof.trusted.result import Proof, describe_proof_claims
+from oneleader.modelcheck.proof.trusted.result import OpenStep, Proof, describe_proof_claims
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from oneleader.modelcheck.proof.trusted.statements import extract_claim_names
 from oneleader.spec.immutable import immutable
@@ -67,6 +67,7 @@ class Findings:
         self._read_search: Callable[[], FoundClauses] | None = None
         self.diagnosis: Diagnosis | None = None
         self.reduced: Proof | None = None
+        self._open_step: OpenStep | None = None
 
     @property
     def observer(self) -> Observer:
@@ -101,6 +102,7 @@ class Findings:
             proof = replace(
                 self.proof, was_out_of_time=proof.was_out_of_time, search_limits=limits, is_searchable=is_searchable
             )
+        proof = replace(proof, open_step=None if _count_results(proof) else self._open_step)
         reduced = max(proof.reduced, self.reduced, key=rank_reduced_proof)
         if proof.proved or reduced is None:
             return proof
@@ -155,6 +157,7 @@ class Findings:
 
     def _add_proof(self, proof: Proof) -> None:
         assert proof.original == self._protocol  # The proof of a derived spec must be converted first.
+        self._open_step = proof.open_step or self._open_step
         self.reduced = max(self.reduced, proof.reduced, key=rank_reduced_proof)
         proof = self.complete(replace(proof, reduced=None))
         if _count_results(proof) >= _count_results(self.proof) and any(size.answers for size in proof.sizes):

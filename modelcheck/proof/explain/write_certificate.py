@@ -43,6 +43,7 @@ from oneleader.modelcheck.proof.trusted.encode.grounding.cnf import (
 )
 from oneleader.modelcheck.proof.trusted.encode.obligations import Obligation, Uses
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import has_order_entry
 from oneleader.modelcheck.proof.trusted.parallel import map_forked
 from oneleader.modelcheck.proof.trusted.recovery.queries import write_queries
 from oneleader.modelcheck.proof.trusted.result import Proof, describe_proof_claims
@@ -178,7 +179,13 @@ def _build_files(proof: Proof, version: str, run: RunContext, contents: Certific
 def _select_reduced(proof: Proof) -> Proof | None:
     """Return the reduced proof for the sizes that it adds, if it has the same assumptions."""
     reduced, proved = proof.reduced, {size.size for size in proof.sizes if size.proved}
-    if reduced is None or not proved or reduced.counters or reduced.uses_membership_theorem:
+    if (
+        reduced is None
+        or not proved
+        or reduced.counters
+        or reduced.uses_membership_theorem
+        or has_order_entry(reduced.clauses)
+    ):
         return None
     sizes = tuple(size for size in reduced.sizes if size.size not in proved)
     # This leaves out the clauses that the user has given, which `reduced.original` includes.
@@ -249,7 +256,7 @@ def _build_refutations(
         names = [f"{script.name}.{goal}" for script in scripts for goal in script.goals if is_propositional(setting)]
         return {}, dict.fromkeys(names, TOO_MANY if contents.refutations else "no refutation was requested")
     goals = tuple(iter_propositional_goals(setting, proof.clauses, size.uses))
-    if goals and (size.size or 0) > SMALL_SIZE and _has_large_goals(SizeProblem(size.size, setting, proof.clauses)):
+    if goals and _has_large_goals(SizeProblem(size.size, setting, proof.clauses)):
         return {}, {goal.file_name: TOO_LARGE for goal in goals}  # Hundreds of them would take a second each.
     refuted: dict[str, str] = {}
     left_out: dict[str, str] = {}
@@ -276,7 +283,10 @@ def _build_refutations(
 
 
 def _has_large_goals(problem: SizeProblem) -> bool:
-    return problem.has_quorums_of_messages or count_state_numbers(problem.setting) > MAX_REFUTED_NUMBERS
+    if has_order_entry(problem.clauses):
+        return True
+    is_wide = problem.has_quorums_of_messages or count_state_numbers(problem.setting) > MAX_REFUTED_NUMBERS
+    return is_wide and (problem.size or 0) > SMALL_SIZE
 
 
 def _refute_goal(

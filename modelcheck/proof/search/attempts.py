@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.cpu_budget import CpuBudget
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.invariants.common.clause_source import LARGER_SIZE
@@ -63,8 +64,11 @@ class ProofOptions:
     observer: Observer = Observer()
     learns_clauses: bool = True
     """Whether the search for clauses about data and the search without templates may run."""
-    uses_built_in_clauses: bool = True
-    """Whether the former may start from the clauses of a built-in election."""
+    has_searched_data: bool = False
+    """Whether the former has already run, beside the search for a violation."""
+    is_any_optional: bool = False
+    """Whether a proof of the fixed `sizes` is a success, so that any number of processes gets only a short attempt."""
+    recovery_cpu_seconds: float = math.inf
     search_cpu_seconds: float = math.inf
     """The CPU time for the searches, which takes the place of `search_seconds` if the user has no option for that."""
     search_budget: CpuBudget | None = None
@@ -76,6 +80,30 @@ class ProofOptions:
     def within_cpu(seconds: float, sizes: tuple[int | None, ...] = DEFAULT_SIZES) -> ProofOptions:
         """Return options with no limit in wall time."""
         return ProofOptions(sizes, search_seconds=math.inf, recovery_seconds=math.inf, search_cpu_seconds=seconds)
+
+    def with_optional_work(self, *, are_sizes_given: bool, has_recovery_limit: bool) -> ProofOptions:
+        """Return options that spend little time on what the user has not asked for."""
+        is_any_optional = not are_sizes_given and None in self.sizes and any(self.sizes)
+        is_patient = has_recovery_limit or (None in self.sizes and not is_any_optional)
+        seconds = math.inf if is_patient else budgets.OPTIONAL_RECOVERY_SECONDS
+        return replace(self, is_any_optional=is_any_optional, recovery_cpu_seconds=seconds)
+
+    def limit_recovery(self, allowance: CpuBudget) -> ProofOptions:
+        """Return options whose optional recovery proofs get no more than what the earlier work has left."""
+        seconds = min(self.recovery_cpu_seconds, max(allowance.seconds_left, budgets.MIN_RECOVERY_SECONDS))
+        return self if self.recovery_cpu_seconds == math.inf else replace(self, recovery_cpu_seconds=seconds)
+
+    @property
+    def required_sizes(self) -> tuple[int | None, ...]:
+        return tuple(size for size in self.sizes if size or not self.is_any_optional)
+
+    @property
+    def requires_any(self) -> bool:
+        return None in self.required_sizes
+
+    def is_met_by(self, proof: Proof) -> bool:
+        """Return whether a proof covers all sizes that are required."""
+        return replace(proof, is_any_optional=self.is_any_optional).is_sufficient
 
     def start_budget(self, share: float = 1.0) -> ProofOptions:
         """Return options whose searches may use a fraction of the remaining CPU time from now on."""
@@ -230,6 +258,13 @@ def make_proof(
     )
 
 
+def make_blank_proof(attempts: Attempts) -> Proof:
+    """Return the proof from which a search for the fixed sizes starts."""
+    sizes = list_unfinished_sizes(attempts.protocol, attempts.options, attempts.assumptions)
+    sizes = tuple(size if size.size else replace(size, refused=ONLY_FIXED_SIZES) for size in sizes)
+    return make_proof(attempts.protocol, (), sizes, attempts.assumptions)
+
+
 def make_unattempted_proof(protocol: Protocol, options: ProofOptions) -> Proof:
     """Return a proof for which no solver was run. It records only the sizes that have disjoint quorums."""
     assumptions = resolve_assumptions(protocol, options.network, options.faults)
@@ -267,6 +302,11 @@ def rank_reduced_proof(reduced: Proof | None) -> tuple[bool, int, int]:
     if reduced is None:
         return False, 0, 0
     return any(size.size is None for size in reduced.sizes), len(reduced.sizes), len(describe_proof_claims(reduced))
+
+
+def has_fixed_sizes(proof: Proof | None) -> bool:
+    """Return whether one part of a proof covers every size except perhaps any number of processes."""
+    return proof is not None and all(size.proved for size in proof.sizes if size.size is not None)
 
 
 def has_only_fixed_sizes(proof: Proof) -> bool:

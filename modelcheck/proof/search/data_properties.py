@@ -36,10 +36,10 @@ def has_data_property(protocol: ir.Protocol) -> bool:
 
 
 def suits_data_search(protocol: ir.Protocol, assumptions: Assumptions) -> bool:
-    """Return whether a spec is an election that counts votes, with a check whose bounds suit the samples."""
+    """Return whether a spec is an election that counts votes."""
     has_network = assumptions.network.is_growing_set or holds_on_any_network(protocol, assumptions)
     is_election = protocol.leader is not None and not protocol.timed and not find_founder_variables(protocol)
-    return is_election and has_network and bool(protocol.checks and is_relational(protocol))
+    return is_election and has_network and is_relational(protocol)
 
 
 def list_relating_properties(protocol: ir.Protocol) -> tuple[ir.Property, ...]:

@@ -16,7 +16,6 @@ from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContex
 from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof.invariants.common.clause_source import FIRST_SIZE, LARGER_SIZE
 from oneleader.modelcheck.proof.invariants.common.inferred_clauses import keep_well_typed, merge_clauses
-from oneleader.modelcheck.proof.invariants.data.hypotheses import derive_needs
 from oneleader.modelcheck.proof.search.attempts import (
     OVERTIME_SHARE,
     TRIAL_SECONDS,
@@ -38,6 +37,7 @@ from oneleader.modelcheck.proof.search.open_obligations import (
     list_open_obligations,
     only_implications_fail,
 )
+from oneleader.modelcheck.proof.search.sorted_clauses import add_order
 from oneleader.modelcheck.proof.search.stored_invariants import (
     LEASES,
     TEMPLATES,
@@ -47,8 +47,11 @@ from oneleader.modelcheck.proof.search.stored_invariants import (
     load_hints,
 )
 from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration, append_clauses
+from oneleader.modelcheck.proof.trusted.encode.claims import MINORITY_CANNOT_ELECT, list_standard_claims
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.obligations import IMPLIED_PREFIX, Uses, list_state_properties
+from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import has_order_entry
 from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK, holds_on_any_network
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.rewrites.majorities import declare_majorities
@@ -57,10 +60,12 @@ from oneleader.modelcheck.proof.trusted.solving.discharge import Needs
 from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProblem, SizeProof, is_hopeless
 from oneleader.modelcheck.proof.trusted.statements import describe_claims_under, extract_claim_names
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
+from oneleader.spec.analysis.latest import calls_latest
 from oneleader.spec.analysis.own_quorum import QUORUM
 from oneleader.spec.protocol import IN_EVERY_STATE, Apply, PropertyKind, Protocol
 from oneleader.spec.traversal import walk_with_callees
 
+MAX_HINTED_SIZE = 5
 FALLBACK_SECONDS = 0.7
 """The minimum time for trying the spec's own clauses after the search has run out of time."""
 
@@ -162,12 +167,23 @@ def _find_implied_properties(attempts: Attempts, run: RunContext) -> set[str]:
     invariants = tuple(claim for claim in protocol.properties if claim.kind is PropertyKind.INVARIANT)
     called = (node.definition for node in walk_with_callees(protocol, invariants) if isinstance(node, Apply))
     is_small = all(size is not None and size <= FIRST_SIZE for size in attempts.options.sizes)
-    if is_small or not safety or all(name.partition(":")[0] != QUORUM for name in called):
+    if (
+        is_small
+        or not safety
+        or calls_latest(protocol, invariants)
+        or all(name.partition(":")[0] != QUORUM for name in called)
+    ):
         return set()
     setting = make_setting(protocol, FIRST_SIZE, attempts.assumptions)
     setting = replace(setting, goals=frozenset(filter(setting.is_goal, safety)))
     others = tuple(name for name in _list_own_clauses(attempts) if not setting.is_goal(name))
     return guess_implied(setting, others, min(attempts.options.seconds, 1.0), run)
+
+
+def _add_standard_properties(clauses: tuple[str, ...], setting: Setting) -> tuple[str, ...]:
+    """Clauses about the latest term imply nothing about the leaders of earlier ones."""
+    standard = (claim.name for claim in list_standard_claims(setting) if claim.name != MINORITY_CANNOT_ELECT)
+    return add_order(dict.fromkeys((*standard, *clauses)), setting)
 
 
 def _derive_needs(attempts: Attempts, clauses: tuple[str, ...], run: RunContext) -> Needs | None:
@@ -178,12 +194,16 @@ def _derive_needs(attempts: Attempts, clauses: tuple[str, ...], run: RunContext)
         max(size or 0 for size in attempts.options.sizes),
     )
     is_supported = protocol.leader is not None and assumptions.network.is_growing_set and not attempts.known
-    if largest <= FIRST_SIZE or not is_supported or not _has_quorums_of_messages(attempts):
+    is_sorted = has_order_entry(clauses)
+    if not is_supported or not (is_sorted or (largest > FIRST_SIZE and _has_quorums_of_messages(attempts))):
         return None
     run.report("finding out in small worlds which clauses each goal needs")
-    settings = [make_setting(protocol, size, assumptions) for size in (FIRST_SIZE, LARGER_SIZE)]
+    setting = make_setting(protocol, FIRST_SIZE, assumptions)
+    sizes = (FIRST_SIZE, *([max(LARGER_SIZE, min(largest, MAX_HINTED_SIZE))] if largest > FIRST_SIZE else []))
     with suppress(UnprovableError, OutOfTimeError):
-        return derive_needs(settings, clauses, run.within_cpu(HYPOTHESES_SECONDS))
+        from oneleader.modelcheck.proof.invariants.data.hypotheses import derive_needs  # NumPy is slow to import.
+
+        return derive_needs(setting, sizes, clauses, run.within_cpu(HYPOTHESES_SECONDS))
     run.check()
     return None
 
@@ -199,6 +219,8 @@ def _prove_from_clauses(
     elif is_stored and protocol.timed and None in attempts.options.sizes:
         # The invariant of a lease may need the standard properties. For any number, Z3 times out instead of saying so.
         clauses += guess_unimplied(make_setting(protocol, FIRST_SIZE, assumptions), clauses, TRIAL_SECONDS, run)
+    if has_order_entry(clauses) and not attempts.known:
+        clauses = _add_standard_properties(clauses, make_setting(protocol, FIRST_SIZE, assumptions))
 
     def solve(known_uses: Mapping[str, Uses] | None = None) -> tuple[SizeProof, ...]:
         solved: dict[int | None, SizeProof] = {}
@@ -208,7 +230,8 @@ def _prove_from_clauses(
             attempts.options.observer.on_proof(make_proof(protocol, clauses, tuple(solved.values()), assumptions))
 
         options = attempts.options
-        if is_stored or (needs := _derive_needs(attempts, clauses, run)) is None:
+        is_hinted = is_stored and (bool(known_uses) or not has_order_entry(clauses))
+        if is_hinted or (needs := _derive_needs(attempts, clauses, run)) is None:
             return discharge_sizes(protocol, clauses, options, assumptions, run, None, record, known_uses)
         fixed = replace(options, sizes=tuple(filter(None, options.sizes)))
         results = discharge_sizes(protocol, clauses, fixed, assumptions, run, needs, record)
@@ -223,7 +246,7 @@ def _prove_from_clauses(
         # These properties are not implied by the spec's clauses, but may be inductive together with them.
         properties = [name.removeprefix(IMPLIED_PREFIX) for name in obligations]
         run.report(f"adding {', '.join(properties)} to the invariant")
-        clauses += tuple(properties)
+        clauses = add_order((*clauses, *properties), make_setting(protocol, FIRST_SIZE, assumptions))
         sizes = solve()
     return make_proof(protocol, clauses, sizes, assumptions)
 
@@ -306,6 +329,10 @@ def _are_own_clauses_inductive(attempts: Attempts, run: RunContext) -> bool:
     trial = replace(attempts.options, sizes=(FIRST_SIZE,), seconds=min(attempts.options.seconds, 1.0))
     clauses = _list_own_clauses(attempts)
     setting = make_setting(protocol, FIRST_SIZE, assumptions)
+    if has_order_entry(clauses):  # Z3 takes long over them without hints, and the circuit tells at once.
+        return (
+            _derive_needs(replace(attempts, options=trial), _add_standard_properties(clauses, setting), run) is not None
+        )
     if _has_quorums_of_messages(attempts):  # Only the proof itself would confirm them.
         return guess_inductive(setting, clauses, trial.seconds / 2, run) is not False
     guess = guess_inductive(setting, clauses, trial.seconds, run)
@@ -322,4 +349,5 @@ def _list_own_clauses(attempts: Attempts) -> tuple[str, ...]:
     known = attempts.known
     setting = make_setting(attempts.protocol, None, attempts.assumptions)
     names = [claim.name for claim in setting.protocol.properties if claim.kind in IN_EVERY_STATE]
-    return (*known, *(name for name in names if name not in known and (not known or setting.is_goal(name))))
+    own = [name for name in names if name not in known and (not known or setting.is_goal(name))]
+    return (*known, *own) if known else add_order(own, setting)

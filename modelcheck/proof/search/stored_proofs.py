@@ -55,7 +55,7 @@ def save_proof(attempts: Attempts, proof: Proof) -> None:
         )
         for part in filter(None, (proof, proof.reduced))
     ]
-    content = lzma.compress(msgspec.json.encode((attempts.options.sizes, outlines)))
+    content = lzma.compress(msgspec.json.encode((attempts.options.required_sizes, outlines)))
     RESULTS.save(_make_key(attempts), base64.b64encode(content).decode())
 
 
@@ -68,7 +68,7 @@ def repeat_stored_proof(attempts: Attempts, run: RunContext) -> Proof | Reason:
     try:
         content = lzma.decompress(base64.b64decode(RESULTS.load(_make_key(attempts)) or ""))
         tried, outlines = msgspec.json.decode(content, type=tuple[set[int | None], list[_Outline]])
-        if not tried.issuperset(attempts.options.sizes) or not any(attempts.options.sizes):
+        if not tried.issuperset(attempts.options.required_sizes) or not any(attempts.options.sizes):
             return Reason.NOT_APPLICABLE
         whole, *others = (_repeat(outline, attempts, run) for outline in outlines)
     except lzma.LZMAError, msgspec.DecodeError, SpecError:

@@ -67,6 +67,7 @@ def _find_request_gaps(
             yield "that no sender is counted twice on the claimed network"
     if proof.recovery and not network.reordering:
         yield "recovery on a network that preserves the order of messages"
-    for name, without in list_properties(proof.original, faults).items() if proof.proved else ():
-        if not any(part.without == without and _list_proved(part) >= set(sizes) for part in proof.parts):
+    for name, without in list_properties(proof.original, faults).items() if proof.is_sufficient else ():
+        required = {size for size in sizes if size or proof.proved or not proof.is_any_optional}
+        if not any(part.without == without and _list_proved(part) >= required for part in proof.parts):
             yield f"`{name}` for all requested sizes"

@@ -85,6 +85,9 @@ class Purpose(Enum):
     SUCCESSOR = auto()
     TRANSFER_TOKEN = auto()
 
+    # Clauses about data
+    DATA_VARIABLE = auto()
+
 
 def make_variable(
     purpose: Purpose, name: str, type_: Type, index: int = 0, *, group: int = 0, part_of: str | None = None

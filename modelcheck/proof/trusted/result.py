@@ -43,6 +43,22 @@ class CounterProof:
 
 
 @immutable
+class OpenStep:
+    """A step that the search for clauses about data could not show to preserve the property `goal`.
+
+    Attributes:
+        size: The number of processes.
+        settled: The properties that are inductive with the clauses that it has found.
+        lines: The state before the step, and then the step.
+    """
+
+    size: int
+    goal: str
+    settled: tuple[str, ...]
+    lines: tuple[str, ...]
+
+
+@immutable
 class Proof:
     """The result of a proof attempt, successful or not.
 
@@ -70,6 +86,9 @@ class Proof:
     was_interrupted: bool = False
     search_limits: tuple[str, ...] = ()
     """A description of each limit that kept a search from considering the whole spec."""
+    open_step: OpenStep | None = None
+    is_any_optional: bool = False
+    """Whether the command succeeds without a proof for any number of processes."""
     is_searchable: bool = True
     """False if the spec has a construct that rules out every search for an invariant."""
     recovery: tuple[RecoveryProof, ...] = ()
@@ -126,16 +145,32 @@ class Proof:
         return all(part.is_part_proved for part in self.parts)
 
     @property
+    def is_sufficient(self) -> bool:
+        """Whether the properties of all parts are proved for all sizes that are required."""
+        required = self.required_sizes
+        return bool(required) and all(required <= part.proved_sizes for part in self.parts)
+
+    @property
+    def required_sizes(self) -> frozenset[int | None]:
+        return frozenset(size.size for size in self.sizes if size.size or not self.is_any_optional)
+
+    @property
+    def proved_sizes(self) -> frozenset[int | None]:
+        return frozenset(size.size for size in self.sizes if size.proved)
+
+    @property
     def not_decided(self) -> list[str]:
-        """The properties of the spec that are not proved for every requested size."""
+        """The properties of the spec that are not proved for every required size."""
+        required = self.required_sizes
         proved = {
             name
             for part in (*self.parts, *filter(None, [self.reduced]))
-            if part.is_part_proved and len(part.sizes) >= len(self.sizes)
+            if required and required <= part.proved_sizes
             for name in extract_claim_names(describe_proof_claims(part))
         }
-        counts = Counter(recovery.goal for recovery in self.recovery)
-        proved |= {goal for goal, count in counts.items() if count == len(self.sizes)}
+        claimed = required | self.proved_sizes
+        counts = Counter(recovery.goal for recovery in self.recovery if recovery.size in claimed)
+        proved |= {goal for goal, count in counts.items() if count == len(claimed)}
         return [name for name in property_names(self.original) if name not in proved]
 
     @property

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial, reduce
@@ -13,7 +13,8 @@ from oneleader.modelcheck.proof.trusted.encode import logic
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.expressions import add_by_cases, encode_by_cases
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting, finite_values
-from oneleader.modelcheck.proof.trusted.encoding_check.check import BRIEF, THOROUGH, check_encoding
+from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import is_order_entry
+from oneleader.modelcheck.proof.trusted.encoding_check.check import BRIEF, THOROUGH, check_encoding, check_sorted_steps
 from oneleader.modelcheck.proof.trusted.encoding_check.skips import Skip
 from oneleader.modelcheck.proof.trusted.recovery.confirmation import check_schedules
 from oneleader.modelcheck.proof.trusted.result import Proof
@@ -62,9 +63,8 @@ def _check_proved_sizes(proof: Proof) -> set[Skip]:
     for part in proof.parts:
         sizes = [size.size for size in part.sizes if size.proved]
         for size in sizes:
-            skips |= check_size_encoding(
-                part.setting(size), base, part.protocol, is_main=size == choose_main_size(sizes)
-            )
+            is_main = size == choose_main_size(sizes)
+            skips |= check_size_encoding(part.setting(size), base, part.protocol, part.clauses, is_main=is_main)
     return skips
 
 
@@ -78,7 +78,9 @@ def choose_main_size(sizes: Sequence[int | None]) -> int | None:
     return None if None in sizes else sizes[0]
 
 
-def check_size_encoding(setting: Setting, base: Protocol, extended: Protocol, *, is_main: bool) -> set[Skip]:
+def check_size_encoding(
+    setting: Setting, base: Protocol, extended: Protocol, clauses: Iterable[str] = (), *, is_main: bool
+) -> set[Skip]:
     """Run the encoding check on a proved size of `extended`, without the invariants that it adds to `base`.
 
     An invariant needs no particular meaning, so this check can start before one has been found.
@@ -91,7 +93,10 @@ def check_size_encoding(setting: Setting, base: Protocol, extended: Protocol, *,
         properties=tuple(claim for claim in protocol.properties if claim.name in names),
         definitions=tuple(item for item in protocol.definitions if item.name not in added),
     )
-    skips = check_encoding(replace(setting, protocol=written, quantified=True), THOROUGH if is_main else BRIEF)
+    quantified = replace(setting, protocol=written, quantified=True)
+    skips = check_encoding(quantified, THOROUGH if is_main else BRIEF)
+    for entry in filter(is_order_entry, clauses if is_main else ()):
+        skips |= check_sorted_steps(quantified, entry)
     if not setting.any_number:
         # A hard goal is retried with its quantifiers expanded. Those formulas are small only for few processes.
         small = replace(setting, protocol=written, sizes=tuple(min(size or 2, 2) for size in setting.sizes))

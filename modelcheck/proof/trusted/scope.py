@@ -75,7 +75,7 @@ def make_proof_setting(protocol: Protocol, sizes: tuple[int | None, ...], assump
     goals = None
     if assumptions.without:
         goals = frozenset(claim.name for claim in groups.get(assumptions.without, ()))
-    return Setting(timed, sizes, assumptions.network, assumptions.left, spells_out=True, goals=goals)
+    return Setting(timed, sizes, assumptions.network, assumptions.left, spells_out=True, goals=goals, fixes_actor=True)
 
 
 def describe_sizes(setting: Setting) -> str:

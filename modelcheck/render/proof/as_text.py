@@ -17,6 +17,7 @@ from oneleader.modelcheck.proof.invariants.common.inferred_clauses import LEARNE
 from oneleader.modelcheck.proof.invariants.counters.obstacles import find_obstacle
 from oneleader.modelcheck.proof.search.attempts import NOT_FINISHED, has_only_fixed_sizes
 from oneleader.modelcheck.proof.trusted.clauses import format_clauses
+from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import RULE_TEXT, has_order_entry
 from oneleader.modelcheck.proof.trusted.recovery.claims import (
     describe_goal,
 )
@@ -44,7 +45,12 @@ from oneleader.modelcheck.render.proof.caveats import (
     summarize_proof_faults,
     warn_of_unproved_exclusion,
 )
-from oneleader.modelcheck.render.proof.open_goals import describe_gap, describe_open_goals, list_failing_steps
+from oneleader.modelcheck.render.proof.open_goals import (
+    describe_gap,
+    describe_open_goals,
+    describe_open_step,
+    list_failing_steps,
+)
 from oneleader.modelcheck.render.proof.recovery_summary import list_recovery_claims
 from oneleader.modelcheck.render.proof.wording import (
     describe_guarantees,
@@ -65,6 +71,12 @@ from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.types import NAT
 
 FIXED_SIZES_ADVICE = "If the fixed sizes are enough for you, leave out `any` with --nodes."
+OPTIONAL_SIZE_ADVICE = "For a longer attempt at any number of processes, pass `--nodes any`."
+OPEN_STEP_ADVICE = (
+    "If a run can reach that state, the spec has a bug, so raise the bounds of `oneleader check --within`.",
+    "If not, write the reason as an `invariant` in a file, and run the command again with --clauses FILE.",
+    "The search supplies the other clauses. Yours may use `latest(t)`, which says that no term is higher than t.",
+)
 
 
 def describe_proof(
@@ -130,7 +142,7 @@ def summarize_proof(
         *format_briefly("Not covered", list_gaps(proof, failure), width),
         *_format_warnings(proof, failure, warnings, width),
     )
-    is_proved = proof.proved and (failure is None or not failure.is_real)
+    is_proved = proof.is_sufficient and (failure is None or not failure.is_real)
     sizes = [item.size for item in proof.sizes]
     command = f"oneleader report {spec}" + ("" if None in sizes else f" --nodes {','.join(map(str, sizes))}")
     # A report uses the spec's own faults, so it would not be about this proof.
@@ -156,7 +168,12 @@ def _explain_answer(
     if failure is not None and failure.is_real:
         warnings = (*warn_of_durations(failure.trace), *warn_of_stale_message(failure.trace))
         yield from format_section("Warning", warnings, width)
-    if _has_proof(proof, failure):
+    if proof.is_sufficient and not proof.proved and failure is None:
+        yield from format_section("Next step", [OPTIONAL_SIZE_ADVICE, *advice], width)
+    elif proof.open_step is not None and failure is None:
+        yield from describe_open_step(proof.open_step, width)
+        yield from format_section("Next step", OPEN_STEP_ADVICE, width)
+    elif _has_proof(proof, failure):
         problems = _list_problems(proof, None if failure is not None and failure.is_real else failure)
         yield from format_section("Problem", problems, width)
         yield from format_section("Next step", [*_list_next_steps(proof, failure, found_count), *advice], width)
@@ -174,6 +191,7 @@ def _explain_answer(
 
 def _list_safety_claims(proof: Proof) -> Iterator[Claim]:
     """Yield the properties that are proved, with the sizes and the faults for which they are."""
+    listed: set[str] = set()
     for part in (*filter(None, [proof.reduced]), *proof.parts):
         if proved := [size for size in part.sizes if size.proved]:
             general = [size for size in proved if size.size is None]  # It includes the fixed sizes.
@@ -182,6 +200,8 @@ def _list_safety_claims(proof: Proof) -> Iterator[Claim]:
             notes += [f"without {format_fault_kinds(part.without)}"] if part.without else []
             names = [name for name in extract_claim_names(describe_proof_claims(part)) if name != FAILURE]
             names += [] if part.without else [FAILURE]
+            names = [name for name in names if name not in listed]
+            listed.update(names if general and part is proof.reduced else ())
             yield from (Claim(text, tuple(notes)) for text in state_safety(proof.original, names))
 
 
@@ -214,6 +234,8 @@ def describe_interim(proof: Proof, failure: ProofFailure | None, width: int = CO
 
     yield from format_section("Proved", list(list_properties(is_proved=True)) or ["nothing yet"], width)
     yield from format_section("Open", list_properties(is_proved=False), width)
+    if proof.open_step is not None:
+        yield from describe_open_step(proof.open_step, width)
     if any(proved.values()):
         yield from format_briefly("Assumptions", list_assumptions(proof, failure), width)
 
@@ -283,6 +305,8 @@ def _describe_method(proof: Proof, seconds: float, verbose: bool) -> Iterator[st
             yield f"the prover learned {count(learned, 'clause')} for single cluster sizes (--out saves them)"
         if proof.uses_membership_theorem:
             yield THEOREM_TEXT
+        if any(has_order_entry(part.clauses) for part in (*proof.parts, *filter(None, [proof.reduced]))):
+            yield RULE_TEXT
     if proof.counters is not None and (sets := proof.counters.rewriting.sets):
         names = " and ".join(counter.text for counter in sets)
         yield f"the prover showed that no sender is counted twice in {names}, and used sets of senders"

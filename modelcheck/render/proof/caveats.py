@@ -115,12 +115,14 @@ def list_gaps(proof: Proof, failure: ProofFailure | None) -> Iterator[Fact]:
     if conditional := [name for name in names if name in aided]:
         yield Fact(f"{list_property_names(conditional)} without inputs, or for other sizes than those listed above")
     electing = {recovery.size for recovery in proof.recovery if recovery.goal in ELECTION_GOALS}
-    missing = [size.description for size in proof.sizes if size.size not in electing]
+    required = proof.required_sizes | proof.proved_sizes
+    missing = [size.description for size in proof.sizes if size.size in required - electing]
     if missing and spec.leader is not None:
         text = "whether a surviving quorum can elect a leader" + (f", for {join_sizes(missing)}" if electing else "")
         text += "" if aided.isdisjoint(ELECTION_GOALS) else " without inputs"
         reason = "" if proof.recovery_gap is None else f", {_explain_recovery_gap(proof, proof.recovery_gap)}"
-        yield Fact(text + reason, text)
+        is_late = proof.recovery_gap is RecoveryGap.OUT_OF_TIME
+        yield Fact(text + reason, text + " (out of time; raise --recovery-time)" * is_late)
     if others := [name for name in names if name not in provable | partly_proved | aided]:
         short = f"{summarize_properties(spec, others)} (use `oneleader check`)"
         yield Fact(NEEDS_CHECK, short)

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 
-from oneleader.modelcheck.base.words import join_words
+from oneleader.modelcheck.base.words import format_section, join_words
 from oneleader.modelcheck.proof.explain.counterexamples import InvariantGap
 from oneleader.modelcheck.proof.trusted.encode.obligations import IMPLIED_PREFIX, ObligationFile
-from oneleader.modelcheck.proof.trusted.result import Proof
+from oneleader.modelcheck.proof.trusted.result import OpenStep, Proof
 from oneleader.modelcheck.proof.trusted.scope import describe_sizes
 from oneleader.modelcheck.proof.trusted.solvers import UNDECIDED, UNSAT
 from oneleader.modelcheck.render.proof.wording import describe_restriction, join_sizes
@@ -71,3 +71,12 @@ def _state_claim(subject: str, goals: Sequence[str]) -> str:
     verb = "makes" if subject == START else "keeps"
     parts = ["causes no runtime error"] * (FAILURE in goals) + [f"{verb} {join_words(names)} true"] * bool(names)
     return f"that {'the start' if subject == START else f'the step `{subject}`'} {', and '.join(parts)}"
+
+
+def describe_open_step(step: OpenStep, width: int) -> Iterator[str]:
+    """Describe the state that the search for clauses about data has found no reason to exclude."""
+    problem = "The search found no clause that excludes this state. Values that are not shown are the initial ones."
+    yield from format_section("Problem", [problem], width)
+    yield from format_section("State", step.lines, width)
+    if step.settled:
+        yield from format_section("Settled", [f"Its clauses preserve {join_words(step.settled)}."], width)

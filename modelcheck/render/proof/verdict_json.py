@@ -12,7 +12,7 @@ from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.proof.trusted.answers import PROVED, UNKNOWN, VIOLATED
 from oneleader.modelcheck.proof.trusted.certificate.layout import without_to_json
 from oneleader.modelcheck.proof.trusted.certificate.phrases import time_to_json
-from oneleader.modelcheck.proof.trusted.result import Proof, describe_proof_claims
+from oneleader.modelcheck.proof.trusted.result import OpenStep, Proof, describe_proof_claims
 from oneleader.modelcheck.proof.trusted.scope import format_size
 from oneleader.modelcheck.render.conditions import describe_timely_failures
 from oneleader.modelcheck.render.json_parts import (
@@ -72,7 +72,9 @@ ProofSizes = Annotated[
 ]
 Stated = Annotated[
     list[str],
-    with_description("The properties to prove, as `name: description`. They are proved only if `answer` is `proved`."),
+    with_description(
+        "The properties to prove, as `name: description`. They are proved for each size that is `proved`."
+    ),
 ]
 NotShown = Annotated[list[str], with_description("The properties that the invariant does not imply.")]
 Clauses = Annotated[
@@ -93,10 +95,18 @@ class StatedWithout(Part):
 
 
 class ReducedPart(Part):
-    """If the answer is `unknown`, properties that are nevertheless proved for each of these sizes."""
+    """If some size is not proved, properties that are nevertheless proved for each of these sizes."""
 
     sizes: ProofSizes
     properties: Annotated[list[str], with_description("The proved properties, as `name: description`.")]
+
+
+class OpenStepPart(Part):
+    """A state that the search for an invariant could not exclude, and the step with which it violates `property`."""
+
+    property: str
+    settled: Annotated[list[str], with_description("The properties that the search's clauses preserve.")]
+    lines: Annotated[list[str], with_description("The processes, the messages and the step, in words.")]
 
 
 class ProofFile(Part):
@@ -149,6 +159,7 @@ class ProofFile(Part):
     ]
     assume: Assumed | msgspec.UnsetType = msgspec.UNSET
     reduced: ReducedPart | msgspec.UnsetType = msgspec.UNSET
+    open_step: OpenStepPart | msgspec.UnsetType = msgspec.UNSET
     table: Annotated[
         list[RowPart] | msgspec.UnsetType, with_description("The properties against the sizes, which decide `answer`.")
     ] = msgspec.UNSET
@@ -208,7 +219,8 @@ def proof_to_json(
                 )
                 for part in proof.restricted
             ],
-            reduced=_build_reduced_part(proof.reduced if answer == UNKNOWN else None),
+            reduced=_build_reduced_part(None if answer == VIOLATED else proof.reduced),
+            open_step=_build_open_step(proof.open_step if answer == UNKNOWN else None),
             needs={name: convert_needs(needs) for name, needs in collect_needs((), timely).items()} or msgspec.UNSET,
             timely_failures=describe_timely_failures(timely) or msgspec.UNSET,
             table=convert_table(table),
@@ -217,6 +229,12 @@ def proof_to_json(
             trace=None if trace is None else trace_to_json(trace),
         )
     )
+
+
+def _build_open_step(step: OpenStep | None) -> OpenStepPart | msgspec.UnsetType:
+    if step is None:
+        return msgspec.UNSET
+    return OpenStepPart(property=step.goal, settled=list(step.settled), lines=list(step.lines))
 
 
 def _build_reduced_part(reduced: Proof | None) -> ReducedPart | msgspec.UnsetType:

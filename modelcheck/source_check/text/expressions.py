@@ -237,6 +237,10 @@ class Evaluator:
         match call:
             case "quorum", members:
                 return self.is_majority(members)
+            case "latest", limit:
+                (leader,) = self.spec.select(syntax.LeaderItem)
+                others = self.cluster.processes[str(self.spec.resolve_kind(leader.kind))]
+                return all(self.evaluate(leader.token, Scope(scope.world, other, {})) <= limit for other in others)
             case "size", elements:
                 return len(elements)
             case "min" | "max", left, right:

@@ -49,7 +49,7 @@ class ProveOptions:
             "Prove the spec for these cluster sizes: numbers from 1 to 15, and `any` for every size.",
             ("--nodes", "--sizes"),
             metavar="SIZES",
-            shown="3,4,5,any",
+            shown="3,4,5, and any if that succeeds quickly",
         ),
     ] = None
     out: Annotated[
@@ -81,8 +81,14 @@ class ProveOptions:
         ),
     ] = 600.0
     recovery_seconds: Annotated[
-        float, Option("Limit the time of the recovery proofs.", ("--recovery-time",), metavar="SECONDS")
-    ] = 600.0
+        float | None,
+        Option(
+            "Limit the time of the recovery proofs.",
+            ("--recovery-time",),
+            metavar="SECONDS",
+            shown="20 CPU seconds, or 600 with --nodes any",
+        ),
+    ] = None
     jobs: Jobs = None
     on: On = None
     resume: Resume = None

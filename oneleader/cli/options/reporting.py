@@ -126,7 +126,12 @@ class ReportOptions(EnvironmentOptions):
     ] = None
     recovery_seconds: Annotated[
         float | None,
-        Option("Limit the time of the recovery proofs.", ("--recovery-time",), metavar="SECONDS", shown="no limit"),
+        Option(
+            "Limit the time of the recovery proofs.",
+            ("--recovery-time",),
+            metavar="SECONDS",
+            shown="20 CPU seconds, or no limit with --nodes any",
+        ),
     ] = None
     jobs: Jobs = None
     resume: Resume = None

@@ -53,13 +53,13 @@ class ClauseFile:
                 overwrite(file, text.encode())  # The user's text stays, and without a seal the file stays theirs.
             else:
                 write(file, text, kinds.CLAUSES)
-            if not result.proof.proved or self._list_network(result):
+            if not result.proof.is_sufficient or self._list_network(result):
                 self._print_command(result, file)
 
     def save_interim(self, result: ProofResult) -> None:
         """Save the clauses in the cache directory, if further clauses could complete the proof."""
         is_open = any(not (size.proved or size.is_unsupported) for part in result.proof.parts for size in part.sizes)
-        if is_open and result.found_count:
+        if is_open and result.found_count and not result.proof.is_sufficient:
             self._save_in_cache(result)
 
     def _save_in_cache(self, result: ProofResult) -> None:
@@ -105,9 +105,12 @@ class ClauseFile:
 
     def _print_command(self, result: ProofResult, file: Path) -> None:
         request = self._request
-        words = ["oneleader", "prove", str(request.spec), "--clauses", str(file), "--no-search"]
+        words = ["oneleader", "prove", str(request.spec), "--clauses", str(file)]
+        words += ["--no-search"] if result.proof.open_step is None else []
         words += [] if request.sizes is None else ["--sizes", request.sizes]
         words += [*self._list_network(result), *([] if request.faults is None else ["--faults", request.faults])]
-        purpose = "to use them, run" if result.proof.proved else "to continue from them, add yours to the file and run"
+        purpose = (
+            "to use them, run" if result.proof.is_sufficient else "to continue from them, add yours to the file and run"
+        )
         saved = count(result.found_count, "clause")
         print_prose(f"  saved {saved}; {purpose}: {shlex.join(words)}", file=sys.stderr)

@@ -147,7 +147,7 @@ def _print(result: ProofResult, request: ProveOptions) -> None:
         for warning in result.warnings:
             print_note(warning)
         return
-    trace, width = None if result.failure is None else result.failure.trace, measure_width()
+    trace, width = None if result.shown_failure is None else result.shown_failure.trace, measure_width()
     if request.verbose:
         if trace is not None:
             with handle_output_errors():
@@ -164,7 +164,7 @@ def _summarize(result: ProofResult, request: ProveOptions, width: int) -> Summar
     arguments = quote_path(request.spec) + (f" --clauses {quote_path(request.clauses)}" if request.clauses else "")
     proof, restoring = result.proof, describe_peer_restoring(result.proof.original, result.proof.guarantees)
     return summarize_proof(
-        proof, result.failure, result.warnings, result.found_count, arguments, width, restoring, result.table
+        proof, result.shown_failure, result.warnings, result.found_count, arguments, width, restoring, result.table
     )
 
 

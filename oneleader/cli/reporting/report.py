@@ -154,7 +154,9 @@ def _choose_proof_options(protocol: Protocol, request: ReportOptions) -> ProofOp
             )
             for size in options.sizes:
                 require_satisfiable_sizes(protocol, expand_size(protocol, size))
-    return options
+    return options.with_optional_work(
+        are_sizes_given=request.sizes is not None, has_recovery_limit=request.recovery_seconds is not None
+    )
 
 
 @contextmanager

@@ -109,6 +109,7 @@ def test_ctrl_c_in_the_other_process_stops_the_proof(monkeypatch):
     def interrupt(*_):
         raise KeyboardInterrupt
 
+    monkeypatch.setattr(induction, "suits_data_search", lambda *_: False)
     monkeypatch.setattr(FixedSizeProver, "run", interrupt)
     with pytest.raises(KeyboardInterrupt):
         induction.prove(load_commits(), ProofOptions((3,)), RunContext(jobs=2))

@@ -7,9 +7,8 @@ encoding of Plaisted and Greenbaum). The values of the gates in a model are then
 
 from __future__ import annotations
 
-import sys
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 
 import numpy as np
@@ -17,11 +16,8 @@ from numpy.typing import NDArray
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.trusted.solvers import (
-    CONFLICTS_PER_CALL,
-    GLUCOSE,
     create_sat_solver,
     is_satisfiable,
-    solve_with_budget,
 )
 
 MAX_INLINED_USES = 3
@@ -131,74 +127,3 @@ class CircuitSolver:
                 pending += [-item for item in self._inputs[-literal]]
             else:
                 yield literal
-
-
-class CompactSolver(CircuitSolver):
-    """A solver for many easy queries on a large circuit. It knows only the variables that a query has needed.
-
-    A gate's variable gets the sign with which it is first used, so that the solver's default value asserts nothing.
-    """
-
-    def __init__(self, run: RunContext = DEFAULT_RUN) -> None:
-        super().__init__(run, GLUCOSE)
-        self._names: dict[int, int] = {}
-        self._literals: list[int] = []
-        """The literal that each of the solver's variables stands for."""
-        self._literal_array: NDArray[np.intp] = np.empty(0, dtype=np.intp)
-
-    def solve(self, assumptions: Sequence[int], conflict_limit: int) -> bool | None:
-        """Return whether the assumptions are satisfiable, or None at the limit. Raises like `run.check`."""
-        self._encode(assumptions)
-        names, answer = self._rename(assumptions), None
-        while answer is None and conflict_limit > 0:
-            self._run.check()
-            answer = solve_with_budget(self._solver, names, min(conflict_limit, CONFLICTS_PER_CALL))
-            conflict_limit -= CONFLICTS_PER_CALL
-        return answer
-
-    def read_core(self) -> set[int]:
-        """Return the assumptions that have made the last query unsatisfiable."""
-        return {self._literals[abs(name) - 1] * (1 if name > 0 else -1) for name in self._solver.get_core() or ()}
-
-    def find_core(self, assumptions: Sequence[int]) -> set[int] | None:
-        return None if self.solve(assumptions, sys.maxsize) else self.read_core()
-
-    def list_inputs(self, literals: Iterable[int]) -> frozenset[int]:
-        """Return the variables other than gates on which some literals depend."""
-        return self._trace(literals, lambda _, inputs: inputs)
-
-    def list_reasons(self, literals: Iterable[int], model: NDArray[np.bool_]) -> frozenset[int]:
-        """Return some variables other than gates whose values in a model suffice to give the literals theirs."""
-
-        def choose(gate: int, inputs: Sequence[int]) -> Sequence[int]:
-            return (
-                inputs if model[gate] else [min((item for item in inputs if model[abs(item)] != (item > 0)), key=abs)]
-            )
-
-        return self._trace(literals, choose)
-
-    def _trace(self, literals: Iterable[int], choose: Callable[[int, Sequence[int]], Sequence[int]]) -> frozenset[int]:
-        seen: set[int] = set()
-        pending = list(literals)
-        while pending:
-            if (variable := abs(pending.pop())) not in seen:
-                seen.add(variable)
-                pending += choose(variable, self._inputs[variable]) if variable in self._inputs else ()
-        return frozenset(seen - self._inputs.keys())
-
-    def _rename(self, literals: Iterable[int]) -> list[int]:
-        return [self._names.get(literal) or self._add_name(literal) for literal in literals]
-
-    def _add_name(self, literal: int) -> int:
-        named = -literal if -literal in self._encoded else literal
-        named = named if abs(literal) in self._inputs else abs(literal)
-        self._literals.append(named)
-        self._names[named], self._names[-named] = len(self._literals), -len(self._literals)
-        return self._names[literal]
-
-    def _add_clause(self, literals: list[int]) -> None:
-        self._solver.add_clause(self._rename(literals))
-
-    def _copy_model(self, model: NDArray[np.bool_], values: NDArray[np.bool_]) -> None:
-        self._literal_array = _extend_array(self._literal_array, self._literals)
-        values[np.abs(self._literal_array[: len(model)])] = model  # A negated one is a gate, which is computed later.

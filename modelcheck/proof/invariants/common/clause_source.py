@@ -10,12 +10,11 @@ from typing import Any
 from oneleader.modelcheck.proof.invariants.common.atom import Sample
 from oneleader.modelcheck.proof.invariants.common.small_state import State
 from oneleader.modelcheck.proof.invariants.common.small_world import Truths
-from oneleader.modelcheck.proof.invariants.data.clause import DataClause
 from oneleader.modelcheck.proof.invariants.relational.frames import Clause
 from oneleader.modelcheck.proof.invariants.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.invariants.templates.shapes import Candidate
 
-InvariantPart = Clause | DataClause | Candidate | Lemma | str
+InvariantPart = Clause | Candidate | Lemma | str
 """A part of an invariant. A property is represented by its name."""
 FIRST_SIZE, SINGLE_PROCESS, LARGER_SIZE = 3, 1, 4
 """The sizes of the small worlds, in order.

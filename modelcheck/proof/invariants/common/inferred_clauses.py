@@ -47,9 +47,11 @@ def count_learned(clauses: Iterable[ClauseDeclaration]) -> int:
     return sum(clause.role == LEARNED_ROLE for clause in clauses)
 
 
-def merge_clauses(protocol: Protocol, clauses: Iterable[ClauseDeclaration]) -> tuple[ClauseDeclaration, ...]:
+def merge_clauses(
+    protocol: Protocol, clauses: Iterable[ClauseDeclaration], taken: Iterable[str] = ()
+) -> tuple[ClauseDeclaration, ...]:
     """Drop the clauses that repeat an earlier one or a property of the spec, and give the others distinct names."""
-    names = {claim.name for claim in protocol.properties}
+    names = {*taken, *(claim.name for claim in protocol.properties)}
     stated = {(show(claim.expression), claim.without) for claim in protocol.properties if claim.kind in IN_EVERY_STATE}
     merged = []
     for clause in clauses:

@@ -104,7 +104,7 @@ class InvariantSearch:
         self._state_goals = [goal.name for goal in list_state_goals(first) if goal.name in names]
         goals = [*self._state_goals, *(goal.name for goal in list_step_goals(first)), FAILURE]
         numbered = {item: at - len(tried) for at, item in enumerate(tried)}
-        self._backward = self._create_backward_search(source, numbered, list(map(Goal, goals)))
+        self._backward = BackwardSearch(source, numbered, list(map(Goal, goals)), run)
         self._cache_key, self._shared = (
             run.cache.digest((name, settings, singletons, tried)),
             (*source.templates, *tried, *self._summaries),
@@ -146,10 +146,6 @@ class InvariantSearch:
         # The counterexample may have been missed for its number of messages, and not that of processes.
         return self._search([replace(stage, slot_count=PAYLOAD_SLOTS + 1)], drops_redundant=False)
 
-    def extend_invariant(self, size: int) -> Invariant | None:
-        """Continue the search until the whole invariant is also inductive at `size`."""
-        return self._search([_Stage(size)], drops_redundant=False)
-
     def find_partial_invariant(self) -> Invariant:
         """After `find_invariant` has failed, return the inductive clauses and the properties that they do not imply."""
         backward = self._backward
@@ -167,11 +163,6 @@ class InvariantSearch:
     def list_inductive_parts(self) -> Invariant:
         """Return the clauses that are inductive by now. This may be called at any time, and does not search."""
         return _eliminate_backers(Invariant(tuple(self._backward.list_inductive_parts()), {}))
-
-    def _create_backward_search(
-        self, source: ClauseSource, tried: dict[InvariantPart, int], goals: list[ProofGoal]
-    ) -> BackwardSearch:
-        return BackwardSearch(source, tried, goals, self._run)
 
     def _search(
         self, stages: Sequence[_Stage], should_pause: Callable[[], bool] = lambda: False, *, drops_redundant: bool
@@ -204,12 +195,10 @@ class InvariantSearch:
                 backward.minimize_hypotheses()
 
     def _add_world(self, stage: _Stage) -> None:
-        world = self._create_world(stage.size, stage.slot_count)
-        self._backward.add(WorldQueries(world, self._backward.source), stage.exempt)
-
-    def _create_world(self, size: int, slot_count: int) -> SmallWorld:
-        setting = abstract_quorums(self._settings[size], self._singletons)
-        return SmallWorld(setting, self._backward.source.list_numbers(size), self._run, slot_count)
+        setting = abstract_quorums(self._settings[stage.size], self._singletons)
+        source = self._backward.source
+        world = SmallWorld(setting, source.list_numbers(stage.size), self._run, stage.slot_count)
+        self._backward.add(WorldQueries(world, source), stage.exempt)
 
     def _run_stage(self, stage: _Stage, entry: CacheEntry[Checkpoint], should_pause: Callable[[], bool]) -> bool:
         """Add a world and prove the goals in it, unless a checkpoint is past it. Return whether all were proved."""

@@ -71,7 +71,7 @@ class SmallWorld:
     ) -> None:
         self.setting = setting
         self._run = run
-        self.clauses = self._create_builder(numbers)
+        self.clauses = OrderEncodingBuilder(setting, numbers, _list_clock_ranges(setting), CircuitSolver(run))
         slot_count = max(PAYLOAD_SLOTS, min(slot_count, len(numbers)))  # The slots of tokens need distinct numbers.
         self.slots: dict[str, list[Payload]] = {}
         """For each relation, the payloads that it may hold in addition to its processes."""
@@ -99,9 +99,6 @@ class SmallWorld:
         statement that needs an origin is therefore made about these processes.
         """
         self.steps = self._encode_transitions()
-
-    def _create_builder(self, numbers: Sequence[int]) -> OrderEncodingBuilder:
-        return OrderEncodingBuilder(self.setting, numbers, _list_clock_ranges(self.setting), CircuitSolver(self._run))
 
     def _list_slots(self, name: str, sorts: tuple[str, ...], count: int) -> list[Payload]:
         return [

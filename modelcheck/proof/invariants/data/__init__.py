@@ -1,13 +1,16 @@
-"""Extend the relational search to application data, for which the fixed lemmas do not suffice.
+"""Find an invariant for the properties of an election's application data, over the runs that are sorted by term.
 
-Here, "some message accounts for this value" and "a quorum has stored this value" are atoms, and the search chooses
-their premises. There are too many such clauses to track, so each is generalized from a counterexample to induction.
+In such a run, a deposed leader takes no further step, so clauses have to describe only the latest term. There are too
+many clauses to track, so each is generalized from a counterexample to induction (CTI).
 
 | Stage | Modules |
 |---|---|
-| Choose the atoms | `messages`, `columns`, `lists`, `comparisons`, `quantified_atoms`, `frames` |
-| Evaluate them on the states of the native walker | `schema`, `programs`, `engine`, `packed_states`, `samples` |
-| Find and read counterexamples to induction | `focused_world`, `counterexamples` |
-| Learn clauses | `clause`, `source`, `search` |
+| Encode small clusters as circuits | `world` |
+| Guess how runs can be sorted | `order` |
+| Choose the atoms | `messages`, `columns`, `lists`, `comparisons`, `facts`, `atoms`, `quorum_atoms`, `frames` |
+| Evaluate them on random walks | `engine`, `samples`, `tables` |
+| Find and read CTIs | `instances`, `queries`, `counterexamples` |
+| Learn clauses | `clause`, `learner`, `search` |
+| Pass on the result, or what stands in its way | `proposal`, `obstacle` |
 | Give the same hints for a file of clauses | `hypotheses` |
 """

@@ -13,10 +13,8 @@ from oneleader.modelcheck.proof.invariants.relational.fact import Fact, Form
 from oneleader.modelcheck.proof.invariants.relational.number_families import make_locator
 from oneleader.spec import protocol as ir
 from oneleader.spec.traversal import find_nodes, inline_definitions
-from oneleader.spec.types import IntType, MapType, find_numeric_type, is_number, kind_of
+from oneleader.spec.types import MapType, find_numeric_type, is_number, kind_of
 
-WORLD_NUMBERS = 4
-"""The number of values, from the least one, that a small world has in addition to the spec's literals."""
 EQUATIONS = (ir.Comparison.EQUAL, ir.Comparison.DIFFERENT)
 
 
@@ -119,18 +117,13 @@ class NumberUses:
         for claim in flow.claims:
             self._record_offsets(inline_definitions(claim.expression, flow.protocol))
         for effect in flow.effects:
-            if effect.trigger is None or flow.protocol.message(effect.trigger.message) in flow.messages:
+            if effect.trigger is None or effect.trigger.message in flow.kept:
                 self._record_offsets(effect.tests)
 
-    def list_world_numbers(self) -> list[int]:
-        """Return the numbers of a small world: the first few of each range, and the neighbours of each literal."""
-        protocol = self._flow.protocol
-        types = [variable.type for kind in protocol.kinds for variable in kind.variables]
-        types += (type_ for message in protocol.messages for _, type_ in message.parameters)
-        lows = {type_.low for type_ in map(find_numeric_type, types) if isinstance(type_, IntType)} - {1} | {0}
-        numbers = {low + step for low in lows for step in range(WORLD_NUMBERS)}
-        literals = set[int]().union(*self.constants.values()) - numbers
-        return sorted(numbers.union(*(range(max(number - 1, min(lows)), number + 2) for number in literals)))
+    def is_elective(self, column: Column) -> bool:
+        """Return whether the `leader` declaration reads a column."""
+        read = column.expression
+        return isinstance(read, ir.Read) and (kind_of(read.process.type), read.variable) in self._flow.election
 
     def is_ordered(self, column: Column) -> bool:
         return is_number(column.expression.type) and column.family in self.ordered

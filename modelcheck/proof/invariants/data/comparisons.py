@@ -44,11 +44,10 @@ def _make_alternatives(cases: Iterable[tuple[ir.Expression, int]], role: Role = 
 
 
 def _compare(
-    left: Sequence[ir.Expression], right: Sequence[ir.Expression], role: Role, extra_cost: int = 0
+    left: Sequence[ir.Expression], right: Sequence[ir.Expression], role: Role, cost: int = PLAIN_COST, tie_cost: int = 0
 ) -> list[DataAtom]:
     same = conjoin_expressions(list(map(equality, left, right)))
-    orders = ((order, PLAIN_COST + 2 * extra_cost) for order in (less(left, right), less(right, left)))
-    return _make_alternatives([*orders, (same, PLAIN_COST + extra_cost)], role)
+    return _make_alternatives([(less(left, right), cost), (less(right, left), cost), (same, tie_cost or cost)], role)
 
 
 def iter_value_tests(entity: Entity, uses: NumberUses, *, is_alone: bool) -> Iterator[DataAtom]:
@@ -103,9 +102,13 @@ def iter_comparisons(first: Entity, second: Entity, uses: NumberUses) -> Iterato
     for left, right in pair_up(uses.list_pairs(first.columns), uses.list_pairs(second.columns)):
         if [item.family for item in left] == [item.family for item in right] and set(left).isdisjoint(right):
             yield from _compare(list_values(left), list_values(right), Role.COMPARISON)
+    # The second number of a pair means little without the first.
+    minors = {minor for entity in (first, second) if not entity.lists for _, minor in uses.list_pairs(entity.columns)}
     for (one,), (other,) in pair_up(zip(first.columns), zip(second.columns)):
-        if one.family == other.family:
-            yield from _iter_column_comparisons(one, other, uses)
+        if uses.is_ordered(one) and uses.is_ordered(other) and one.family == other.family:
+            yield from _iter_orders(one, other, uses, PLAIN_COST + minors.issuperset((one, other)))
+        elif one.family == other.family and _may_equal(one, other, uses, is_one_entity=first is second):
+            yield from _iter_equations(one.expression, other.expression)
     yield from _iter_list_comparisons(first, second)
 
 
@@ -124,18 +127,41 @@ def _iter_list_comparisons(first: Entity, second: Entity) -> Iterator[DataAtom]:
                 yield DataAtom(one.test_agreement(other, column.expression), PLAIN_COST + 1, role=Role.COMPARISON)
 
 
-def _iter_column_comparisons(one: Column, other: Column, uses: NumberUses) -> Iterator[DataAtom]:
-    left, right = one.expression, other.expression
-    is_carried = isinstance(left, ir.Local) or isinstance(right, ir.Local)
-    if uses.is_ordered(one) and uses.is_ordered(other):
-        yield from _compare([left], [right], Role.COMPARISON)
-        for offset, (low, high) in product(sorted(uses.offsets[one.family]), ((left, right), (right, left))):
-            yield from _compare([add_offset(low, offset)], [high], Role.COMPARISON, extra_cost=1)
-    elif one.family is not None or (is_carried and _strip_option(left.type) == _strip_option(right.type)):
-        yield DataAtom(equality(left, right), role=Role.COMPARISON)
-        if isinstance(left.type, types.SetType):
-            subsets = (ir.Subset(left, right), ir.Subset(right, left))
-            yield from (DataAtom(subset, PLAIN_COST + 1, role=Role.COMPARISON) for subset in subsets)
+def _iter_orders(one: Column, other: Column, uses: NumberUses, cost: int) -> Iterator[DataAtom]:
+    sides = one.expression, other.expression
+    yield from _compare(sides[:1], sides[1:], Role.COMPARISON, cost)
+    for offset, (low, high) in product(sorted(uses.offsets[one.family]), (sides, sides[::-1])):
+        yield from _compare([add_offset(low, offset)], [high], Role.COMPARISON, PLAIN_COST + 2, PLAIN_COST + 1)
+
+
+def _may_equal(one: Column, other: Column, uses: NumberUses, *, is_one_entity: bool) -> bool:
+    """Return whether an equation is worth an atom. One between volatile sets, for example, often only says `a == b`."""
+    left = one.expression
+    right = other.expression
+    type_ = _strip_option(left.type)
+    if one.family is not None or type_ != _strip_option(right.type):
+        return one.family is not None
+    if isinstance(left, ir.Local) or isinstance(right, ir.Local):
+        return True
+    is_data = not uses.is_elective(one) and not uses.is_elective(other)
+    is_lasting = (one.is_durable and other.is_durable) or (is_one_entity and (one.is_durable or other.is_durable))
+    is_same = isinstance(left, ir.Read) and isinstance(right, ir.Read) and left.variable == right.variable
+    match type_:
+        case types.SetType():
+            return is_lasting
+        case types.ProcessType():
+            return is_data or (is_lasting and is_same)
+        case _:
+            return is_data and type_ != types.BOOL
+
+
+def _iter_equations(left: ir.Expression, right: ir.Expression) -> Iterator[DataAtom]:
+    is_stored = not isinstance(left, ir.Local) and not isinstance(right, ir.Local)
+    is_about_processes = is_stored and isinstance(_strip_option(left.type), types.ProcessType)
+    yield DataAtom(equality(left, right), PLAIN_COST + is_about_processes, role=Role.COMPARISON)
+    if isinstance(left.type, types.SetType):
+        subsets = (ir.Subset(left, right), ir.Subset(right, left))
+        yield from (DataAtom(subset, PLAIN_COST + 1, role=Role.COMPARISON) for subset in subsets)
 
 
 def _strip_option(type_: types.Type) -> types.Type:

@@ -1,153 +1,148 @@
-"""Hold sampled states, and search for the clauses that they satisfy. This is the binding of `clause_search.c`."""
+"""Run circuits on many states at once, and search for clauses. This binds `lanes.c` and `clause_search.c`."""
 
 from __future__ import annotations
 
 import weakref
-from array import array
 from collections.abc import Sequence
-from ctypes import c_void_p
-from itertools import islice
+from typing import Any, NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.native.compilation.build import build, load
 from oneleader.modelcheck.native.source import declare_functions, read_c_source
-from oneleader.modelcheck.proof.invariants.data.clause import DataFrame
-from oneleader.modelcheck.proof.invariants.data.programs import Programs
-from oneleader.modelcheck.proof.invariants.data.schema import Rows, Schema, flatten
-from oneleader.modelcheck.proof.invariants.relational.fact import Form
-from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Expression
+from oneleader.modelcheck.proof.invariants.data.clause import DataClause, DataFrame, Sign
+from oneleader.modelcheck.proof.invariants.data.world.gates import Circuit
+from oneleader.modelcheck.proof.invariants.data.world.solver import Leaves
 
-SOURCE = "clause_search.c"
-EVERY_SAMPLE = 2**62
+SOURCES = ("lanes.c", "clause_search.c")
+WORDS = 16
+LANES = 64 * WORDS
+MAX_LITERALS = 7
+"""The same constants as in those files."""
+MAX_CUBES = 2
+"""The clauses that one generalization returns."""
 
-Cube = tuple[DataFrame, tuple[int, ...]]
-"""A frame, and some literals of its atoms."""
-
-
-@immutable
-class Effort:
-    """The limits of one generalization. A unit of `work` takes about ten nanoseconds."""
-
-    max_cost: int
-    max_literals: int
-    work: int
-    max_cubes: int = 3
+type Words = NDArray[np.uint64]
+"""Bits of states, with `WORDS` words for each in the last dimension. A *block* has all bits of `LANES` states."""
+type Literals = Sequence[int] | NDArray[np.int32]
 
 
-def _address(values: array[int]) -> int:
-    return values.buffer_info()[0]
+class Program(NamedTuple):
+    """The part of a circuit that computes some literals. `outputs` are their literals among its `size` values."""
+
+    code: NDArray[np.int32]
+    size: int
+    outputs: NDArray[np.int32]
 
 
 class Engine:
-    """The samples of one search, numbered from 0. Every cube is tried on the quick ones among them.
+    """The compiled library, with its random numbers and its work areas.
 
     Raises:
         CompilerNotFoundError: There is no C compiler.
         CompilationError: The compiler has failed.
-        UnprovableError: An atom is not supported.
     """
 
-    def __init__(self, schema: Schema, frames: Sequence[DataFrame], run: RunContext) -> None:
-        self._library = library = load(build(read_c_source(SOURCE), "-O2", run))
-        declare_functions(library, SOURCE)
-        widths = array("i", schema.widths)
-        self._handle = c_void_p(library.engine_new(len(widths), len(schema.cells), _address(widths)))
-        if self._handle.value is None:
-            raise MemoryError
-        weakref.finalize(self, library.engine_free, self._handle)
-        self._frames, self._programs = frames, Programs(schema)
-        assert schema.protocol.leader is not None
-        pair = [f"{Form.PROCESS.value}/{schema.protocol.leader.kind}"] * 2
-        self._pair_frame = next(frame.index for frame in frames if [fact.name for fact in frame.facts] == pair)
+    def __init__(self, seed: int, run: RunContext) -> None:
+        self.library = load(build("\n".join(map(read_c_source, SOURCES)), "-O2", run))
+        for name in SOURCES:
+            declare_functions(self.library, name)
+        self.random = np.random.default_rng(seed)
+        self.handle = _require_memory(self.library.lanes_new(seed + 1))
+        weakref.finalize(self, self.library.lanes_free, self.handle)
+
+    def call(self, name: str, *arguments: int | NDArray[Any] | None) -> int:
+        result: int = getattr(self.library, f"lanes_{name}")(self.handle, *map(_pass, arguments))
+        return result
+
+    def compile(self, circuit: Circuit, literals: Literals) -> Program:
+        roots = np.asarray(literals, np.int32)
+        gates, length = circuit.gates.buffer_info()
+        code = np.empty(_require_memory(self.call("measure", gates, length // 2, roots, len(roots))), np.int32)
+        self.call("compile", gates, roots, len(roots), code)
+        return Program(code, 1 + int(code[0]) + int(code[1]), code[len(code) - len(roots) :])
+
+    def run(self, program: Program, block: Words, values: Words | None = None) -> Words:
+        """Return all values of a program for a block, in which a leaf beyond its bits is random."""
+        values = np.empty((program.size, WORDS), np.uint64) if values is None else values
+        self.call("run", program.code, block, len(block), None, values)
+        return values
+
+    def find_lanes(self, program: Program, leaves: Leaves) -> int:
+        """Return the mask of those among 64 states in which all outputs are true."""
+        return self.call("run_word", program.code, leaves, None)
+
+    def read(self, circuit: Circuit, literals: Literals, leaves: Leaves) -> Words:
+        """Return the value of each literal in the first lane, as 0 or 1."""
+        results = np.empty(len(literals), np.uint64)
+        self.call("run_word", self.compile(circuit, literals).code, leaves, results)
+        return results & np.uint64(1)
+
+
+class ClauseFinder:
+    """The search for the clauses that hold on the *pages*, which are the samples that every candidate is tried on."""
+
+    def __init__(self, engine: Engine, frames: Sequence[DataFrame]) -> None:
+        self._engine = engine
+        self._frames = list(frames)
+        self._handle = _require_memory(engine.library.clauses_new(engine.handle))
+        weakref.finalize(self, engine.library.clauses_free, self._handle)
+        self._lent: list[NDArray[Any]] = []
         for frame in frames:
-            run.check()
-            tables, atoms = array("i", (schema.tables[fact.name] for fact in frame.facts)), array("i")
-            for atom in frame.atoms:
-                program = self.compile(atom.expression)
-                atoms.extend((program, atom.cost, atom.role, atom.signs, *self._programs.list_variables(program)))
-            self._call("add_frame", len(tables), tables, frame.cost, len(frame.atoms), atoms)
+            costs = [
+                [atom.cost * bool(atom.signs & sign) for sign in (Sign.FALSE, Sign.TRUE)] for atom, _ in frame.atoms
+            ]
+            self._call("add_frame", len(costs), frame.cost, self._lend(np.array(costs, np.uint8)))
 
-    def compile(self, condition: Expression) -> int:
-        """Return the program of a condition. Raises UnprovableError."""
-        return self._programs.compile(condition)
+    def set_table(self, frame: int, world: int, table: NDArray[np.int32]) -> None:
+        self._call("set_table", frame, world, len(table), self._lend(table))
 
-    @property
-    def sample_count(self) -> int:
-        return self._call("count_samples")
+    def add_page(self, world: int, values: Words) -> None:
+        self._call("add_page", world, self._lend(values))
 
-    def add_sample(self, state: Rows) -> None:
-        flat = flatten(state)
-        self._call("add_sample", flat, len(flat))
+    def ban(self, clause: DataClause) -> None:
+        """Keep `generalize` from returning a clause."""
+        self._call("ban", *self._describe(clause))
 
-    def add_packed(self, plan: array[int], states: array[int], words: int) -> None:
-        """Add the states of a walk, which have `words` words each."""
-        self._call("add_packed", plan, states, len(states) // words, words)
+    def is_excluded(self, clause: DataClause) -> bool:
+        """Return whether a clause is banned, or false on a page."""
+        return bool(self._call("is_excluded", *self._describe(clause)))
 
-    def create_atlas(self) -> array[int]:
-        """Return the memory in which `add_novel` notes the situations of one model."""
-        return array("Q", bytes(self._library.engine_measure_atlas() + 8))
+    def generalize(
+        self, world: int, atoms: Program, leaves: Leaves, max_cost: int, work: int
+    ) -> tuple[list[DataClause], int]:
+        """Return the cheapest clauses that exclude a state, and the work spent. A unit takes about 15 nanoseconds."""
+        rows = np.zeros((MAX_CUBES, 2 + MAX_LITERALS), np.int32)
+        count = self._call("generalize", world, atoms.code, leaves, max_cost, work, rows, MAX_CUBES)
+        found = [
+            DataClause(self._frames[frame], tuple(sorted(rest[:length])))
+            for frame, length, *rest in rows[:count].tolist()
+        ]
+        return found, work - self._call("get_work_left")
 
-    def add_novel(self, atlas: array[int], plan: array[int], states: array[int], words: int) -> list[int]:
-        """Add the states in which two processes compare as in no smaller one, and return their positions."""
-        count = len(states) // words
-        added = array("Q", bytes(8 * count))
-        return list(added[: self._call("add_novel", atlas, self._pair_frame, plan, states, count, words, added)])
+    def _describe(self, clause: DataClause) -> tuple[int, int, NDArray[np.int32]]:
+        return self._frames.index(clause.frame), len(clause.literals), np.array(clause.literals, np.int32)
 
-    def choose_start(self, atlas: array[int], seed: int) -> int:
-        """Return a sample with a rare situation. The atlas must have one."""
-        return self._call("choose_start", atlas, seed)
+    def _lend(self, array: NDArray[Any]) -> NDArray[Any]:
+        """Keep an array alive, because the library stores its address."""
+        self._lent.append(array)
+        return array
 
-    def truncate(self, count: int) -> None:
-        """Remove the latest samples, which must not be quick ones."""
-        self._call("truncate", count)
-
-    def make_quick(self, sample: int) -> None:
-        self._call("make_quick", sample)
-
-    def find_samples(self, cube: Cube, first: int = 0, limit: int = EVERY_SAMPLE, count: int = 1) -> list[int]:
-        """Return up to `count` samples that satisfy a cube. Only `limit` of those from `first` on are tried."""
-        found = array("Q", bytes(8 * count))
-        return list(found[: self._call("find", *_describe(cube), first, limit, found, count)])
-
-    def find_quick_samples(self, cube: Cube, count: int) -> list[int]:
-        """Return up to `count` quick samples that satisfy a cube. Those that have refuted others come first."""
-        found = array("Q", bytes(8 * count))
-        return list(found[: self._call("find_quick", *_describe(cube), found, count)])
-
-    def is_excluded(self, cube: Cube) -> bool:
-        """Return whether a quick sample satisfies a cube, or it is banned."""
-        return bool(self._call("is_excluded", *_describe(cube)))
-
-    def ban(self, cube: Cube) -> None:
-        """Keep `generalize` from returning a cube."""
-        self._call("ban", *_describe(cube))
-
-    def satisfies(self, state: Rows, programs: array[int]) -> bool:
-        return bool(self._call("satisfies", flatten(state), len(programs), programs))
-
-    def holds(self, program: int, limit: int) -> bool:
-        """Return whether a condition holds in some number of the samples."""
-        return bool(self._call("holds", program, limit))
-
-    def generalize(self, state: Rows, marks: Rows, effort: Effort) -> list[Cube]:
-        """Return the cheapest cubes that hold in a state, but in no quick sample. `marks` is 1 where a cell matters."""
-        output = array("i", bytes(4 * effort.max_cubes * (2 + effort.max_literals)))
-        limits = effort.max_cost, effort.max_literals, effort.work
-        count = self._call("generalize", flatten(state), flatten(marks), *limits, output, effort.max_cubes)
-        numbers = iter(output)
-        return [(self._frames[next(numbers)], tuple(sorted(islice(numbers, next(numbers))))) for _ in range(count)]
-
-    def _call(self, name: str, *arguments: int | array[int]) -> int:
-        library = self._library
-        library.engine_use_nodes(self._handle, _address(self._programs.nodes))  # The array moves when it grows.
-        values = (item if isinstance(item, int) else _address(item) for item in arguments)
-        result: int = getattr(library, f"engine_{name}")(self._handle, *values)
-        if library.engine_is_out_of_memory(self._handle):
+    def _call(self, name: str, *arguments: int | NDArray[Any]) -> int:
+        library = self._engine.library
+        result: int = getattr(library, f"clauses_{name}")(self._handle, *map(_pass, arguments))
+        if library.clauses_is_out_of_memory(self._handle):
             raise MemoryError
         return result
 
 
-def _describe(cube: Cube) -> tuple[int, int, array[int]]:
-    frame, literals = cube
-    return frame.index, len(literals), array("i", literals)
+def _pass(argument: int | NDArray[Any] | None) -> int | None:
+    return argument.__array_interface__["data"][0] if isinstance(argument, np.ndarray) else argument
+
+
+def _require_memory(result: int | None) -> int:
+    if not result:
+        raise MemoryError
+    return result

@@ -2,132 +2,86 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Iterator
-from itertools import combinations, combinations_with_replacement, islice, product
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import cache
+from itertools import combinations, combinations_with_replacement
 
-from oneleader.modelcheck.proof.invariants.common.atom import equality
-from oneleader.modelcheck.proof.invariants.data import comparisons
-from oneleader.modelcheck.proof.invariants.data.clause import PLAIN_COST, DataAtom, DataFrame
-from oneleader.modelcheck.proof.invariants.data.columns import (
-    Entity,
-    NumberUses,
-    describe_fact,
-    describe_process,
-)
-from oneleader.modelcheck.proof.invariants.data.messages import DataFlow
-from oneleader.modelcheck.proof.invariants.data.quantified_atoms import QuantifiedAtoms
-from oneleader.modelcheck.proof.invariants.data.schema import MAX_FACTS
-from oneleader.modelcheck.proof.invariants.relational.data_flow import list_state_conditions
-from oneleader.modelcheck.proof.invariants.relational.fact import Fact, Form, list_fact_types
+from oneleader.modelcheck.proof.invariants.data.atoms import iter_own_atoms, iter_relations
+from oneleader.modelcheck.proof.invariants.data.clause import DataAtom, DataFrame, Group, Member, Subject
+from oneleader.modelcheck.proof.invariants.data.facts import PAST_LEADER, Facts
+from oneleader.modelcheck.proof.invariants.data.quorum_atoms import QuorumAtoms
+from oneleader.modelcheck.proof.invariants.relational.fact import Form
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
-from oneleader.spec import protocol as ir
-from oneleader.spec.traversal import contains_node, substitute_self
+from oneleader.spec.traversal import substitute_locals
+from oneleader.spec.types import kind_of
 
-MAX_ATOMS = 16_000
-"""The most atoms in one frame. `clause_search.c` has room for a few more."""
+MAX_FRAMES = 256
+MAX_ATOMS = 8000
+"""The limits of `clause_search.c`, the second for one frame."""
+PROCESS_COSTS = {1: 1, 2: 2, 3: 4}
+"""The cost of a frame with that many processes and no other fact."""
+LONE_FACT_COST = 2
+FACT_AND_PROCESS_COST = 3
+TWO_MESSAGES_COST = 5
 
 
-def list_facts(flow: DataFlow, place: int) -> list[Fact]:
-    """Return the process types, the past leaders and the messages that matter, in the order of their tables."""
-    facts, names = list_fact_types(flow.protocol, place), {message.name for message in flow.messages}
-    messages = (fact for fact in facts if fact.form is Form.MESSAGE and fact.declared_name in names)
-    return [*(fact for fact in facts if fact.form in (Form.PROCESS, Form.LED)), *messages]
+def build_frames(facts: Facts) -> list[DataFrame]:
+    """Return the frames, cheapest first. They share their groups of atoms. Raises UnprovableError."""
+    relate = cache(lambda first, second: list(iter_relations(facts, first, second)))
+    quorums = QuorumAtoms(facts, relate)
 
+    @cache
+    def list_own(subject: Subject) -> list[DataAtom]:
+        return [*iter_own_atoms(facts, subject), *quorums.iter_own(subject)]
 
-def build_data_frames(flow: DataFlow, uses: NumberUses) -> list[DataFrame]:
-    """Return the frames of one fact, of two facts, and of a fact with two processes. Raises UnprovableError."""
-    places = [list_facts(flow, place)[::-1] for place in range(MAX_FACTS)]
-    indices = range(len(places[0]))
-    main = next(at for at in indices if places[0][at].name == f"{Form.PROCESS.value}/{flow.leader.kind}")
-    shapes = [shape for count in (1, 2) for shape in combinations_with_replacement(indices, count)]
-    shapes += [(at, main, main) for at in indices if places[0][at].form is not Form.LED]
-    choices = sorted((tuple(places[place][at] for place, at in enumerate(shape)) for shape in shapes), key=_price_facts)
-    builder = _AtomBuilder(flow, uses)
+    @cache
+    def list_shared(first: Subject, second: Subject) -> list[DataAtom]:
+        if not second.is_process or not (first.is_process or first.name in facts.broadcasts):
+            return relate(first, second)
+        handovers = list(quorums.iter_handovers(first, second))
+        if first == second:
+            one, other = (facts.get(first, place).bound[0] for place in (0, 1))
+            swap = {one: other, other: one}
+            handovers += [replace(atom, expression=substitute_locals(atom.expression, swap)) for atom in handovers]
+        return [*relate(first, second), *handovers]
+
     frames = []
-    for at, facts in enumerate(choices):
-        if len(atoms := tuple(islice(builder.iter_atoms(facts), MAX_ATOMS + 1))) > MAX_ATOMS:
+    for subjects, cost in sorted(_iter_shapes(facts), key=lambda shape: shape[1]):
+        members = _list_members(facts, subjects)
+        groups = [Group(list_own(member.subject), (at,)) for at, member in enumerate(members)]
+        pairs = combinations(range(len(members)), 2)
+        groups += (Group(list_shared(members[a].subject, members[b].subject), (a, b)) for a, b in pairs)
+        frames.append(DataFrame(subjects, cost, members, tuple(groups)))
+        if len(frames) > MAX_FRAMES or len(frames[-1].atoms) > MAX_ATOMS:
             raise UnprovableError("this many variables and message fields")
-        frames.append(DataFrame(at, facts, _price_facts(facts), atoms))
     return frames
 
 
-def _price_facts(facts: tuple[Fact, ...]) -> int:
-    return sum(1 if fact.form is Form.PROCESS else 2 for fact in facts) + (len(facts) == MAX_FACTS)
+def _iter_shapes(facts: Facts) -> Iterator[tuple[tuple[Subject, ...], int]]:
+    """Yield the facts of each frame with its cost."""
+    for length, cost in PROCESS_COSTS.items():
+        yield from ((subjects, cost) for subjects in combinations_with_replacement(facts.processes, length))
+    for subject in (*facts.messages, PAST_LEADER):
+        yield (subject,), LONE_FACT_COST
+        surcharge = 3 if subject is PAST_LEADER else subject.name not in facts.broadcasts
+        yield from (((subject, process), FACT_AND_PROCESS_COST + surcharge) for process in facts.processes)
+    carrying = {
+        subject
+        for subject in facts.messages
+        if len(facts.protocol.message(subject.name).parameters) > (subject.name in facts.sorting.closed)
+    }
+    for pair in combinations_with_replacement(facts.messages, 2):
+        if pair[0] == pair[1] or carrying.issuperset(pair):
+            yield pair, TWO_MESSAGES_COST
 
 
-def _list_processes(fact: Fact) -> tuple[ir.Local, ...]:
-    return fact.bound[: 2 if fact.form is Form.MESSAGE else 1]
-
-
-class _AtomBuilder:
-    """Builds the atoms of frames. They share most of their atoms, so that each is compiled and encoded only once."""
-
-    def __init__(self, flow: DataFlow, uses: NumberUses) -> None:
-        self._flow, self._uses, self._quantified = flow, uses, QuantifiedAtoms(flow, uses)
-        self._entities: dict[Hashable, Entity] = {}
-        self._atoms: dict[Hashable, list[DataAtom]] = {}
-
-    def iter_atoms(self, facts: tuple[Fact, ...]) -> Iterator[DataAtom]:
-        uses, quantified, share = self._uses, self._quantified, self._share
-        processes = [process for fact in facts for process in _list_processes(fact)]
-        yield from (
-            DataAtom(equality(one, other)) for one, other in combinations(processes, 2) if one.type == other.type
-        )
-        direct = [self._describe_fact(fact) for fact in facts]
-        entities = list(self._iter_entities(facts, processes))
-        for _, entity in entities:
-            yield from share(self._iter_value_tests, entity, len(facts) == 1)
-            for process in processes:
-                yield from share(comparisons.iter_process_tests, entity, process)
-        for (place, first), (other_place, second) in combinations_with_replacement(entities, 2):
-            if place == other_place or first in direct or second in direct:
-                yield from share(comparisons.iter_comparisons, first, second, uses)
-        for fact, entity in zip(facts, direct, strict=True):
-            if fact.form is Form.PROCESS:
-                yield from share(self._iter_set_conditions, entity)
-            elif fact.form is Form.MESSAGE:
-                yield from share(quantified.iter_possibilities, entity)
-        if len(facts) == 1:
-            yield from quantified.iter_origins(facts[0], direct[0], None)
-            yield from quantified.iter_acknowledgements(direct[0])
-            yield from quantified.iter_storage(direct[0])
-        elif len(facts) == 2 and facts[1].form is Form.PROCESS:
-            yield from quantified.iter_origins(facts[0], direct[0], facts[1].bound[0])
-
-    def _iter_entities(self, facts: tuple[Fact, ...], processes: list[ir.Local]) -> Iterator[tuple[int, Entity]]:
-        """Yield the values of each fact, and the variables of its processes, with the place of the fact."""
-        for place, fact in enumerate(facts):
-            owners = _list_processes(fact)[: 1 if fact.declared_name in self._flow.broadcasts else 2]
-            if fact.form is not Form.PROCESS:
-                yield place, self._describe_fact(fact)
-            if fact.form is Form.PROCESS or len(facts) < MAX_FACTS:
-                entities = (self._describe_process(owner, key) for owner, key in product(owners, (None, *processes)))
-                yield from ((place, entity) for entity in entities if entity.columns)
-
-    def _describe_fact(self, fact: Fact) -> Entity:
-        if fact.form is Form.PROCESS:
-            return self._describe_process(fact.bound[0], None)
-        if (key := (fact.name, fact.bound[0])) not in self._entities:
-            self._entities[key] = describe_fact(self._flow, fact)
-        return self._entities[key]
-
-    def _describe_process(self, process: ir.Local, key: ir.Local | None) -> Entity:
-        if (process, key) not in self._entities:
-            self._entities[process, key] = describe_process(self._flow, process, key)
-        return self._entities[process, key]
-
-    def _iter_value_tests(self, entity: Entity, is_alone: bool) -> Iterator[DataAtom]:
-        return comparisons.iter_value_tests(entity, self._uses, is_alone=is_alone)
-
-    def _iter_set_conditions(self, entity: Entity) -> Iterator[DataAtom]:
-        """Yield the spec's own tests of the sets of a process, such as whether one is a quorum."""
-        for condition in list_state_conditions(self._flow.protocol, entity.name):
-            if contains_node(condition, ir.Size | ir.Everyone | ir.Subset) or (
-                isinstance(condition, ir.Apply) and condition.definition in self._flow.quorums.values()
-            ):
-                yield DataAtom(substitute_self(condition, entity.owners[0]), PLAIN_COST + 1)
-
-    def _share(self, build: Callable[..., Iterable[DataAtom]], *arguments: Hashable) -> list[DataAtom]:
-        if (key := (build, *arguments)) not in self._atoms:
-            self._atoms[key] = list(build(*arguments))
-        return self._atoms[key]
+def _list_members(facts: Facts, subjects: tuple[Subject, ...]) -> tuple[Member, ...]:
+    """Return the facts, and the processes of the first one unless both are messages."""
+    members = [Member(at, None, subject) for at, subject in enumerate(subjects)]
+    first = subjects[0]
+    if not first.is_process and all(subject.is_process for subject in subjects[1:]):
+        has_receiver = first.form is Form.MESSAGE and first.name not in facts.broadcasts
+        ends = facts.get(first, 0).bound[: 1 + has_receiver]
+        members += (Member(0, at, Subject(Form.PROCESS, kind_of(end.type))) for at, end in enumerate(ends))
+    return tuple(members)

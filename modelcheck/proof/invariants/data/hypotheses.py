@@ -1,96 +1,74 @@
-"""Find out in small worlds which clauses of a given invariant each goal needs.
+"""Find out which of a user's clauses each goal needs, which the search knows for the clauses that it finds itself.
 
-With all clauses about quorums and messages as hypotheses, the SMT solver takes minutes for five processes.
+A proof for four or five processes can take minutes with all hypotheses, and seconds with these.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.invariants.common.backward_search import minimize_core
-from oneleader.modelcheck.proof.invariants.common.clause_source import InvariantPart
-from oneleader.modelcheck.proof.invariants.common.queries import Goal, ProofGoal, WorldQueries
-from oneleader.modelcheck.proof.invariants.common.small_state import quantify_over_self
-from oneleader.modelcheck.proof.invariants.data.columns import NumberUses
-from oneleader.modelcheck.proof.invariants.data.focused_world import (
-    FIRST_WORLD_CONFLICTS,
-    GUESS_CONFLICTS,
-    LATER_WORLD_CONFLICTS,
-    FocusedWorld,
-    find_core,
-)
-from oneleader.modelcheck.proof.invariants.data.messages import DataFlow
-from oneleader.modelcheck.proof.invariants.relational.lemmas import Lemma
+from oneleader.modelcheck.proof.invariants.data.clause import Part
+from oneleader.modelcheck.proof.invariants.data.facts import Facts
+from oneleader.modelcheck.proof.invariants.data.instances import Instances
+from oneleader.modelcheck.proof.invariants.data.order import extract_spec, find_sorting, keep_all_messages
+from oneleader.modelcheck.proof.invariants.data.proposal import assign_needs
+from oneleader.modelcheck.proof.invariants.data.queries import GUESS_CONFLICTS, MAX_CONFLICTS, NoCore, Queries
+from oneleader.modelcheck.proof.invariants.data.world.cluster import Cluster
+from oneleader.modelcheck.proof.invariants.data.world.state import Shapes
 from oneleader.modelcheck.proof.trusted.encode.claims import MINORITY_CANNOT_ELECT
-from oneleader.modelcheck.proof.trusted.encode.obligations import (
-    list_state_goals,
-    list_state_properties,
-    list_step_goals,
-)
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import has_order_entry
 from oneleader.modelcheck.proof.trusted.solving.discharge import Needs
 from oneleader.modelcheck.semantics.properties import FAILURE, LEADER_HOLDS_QUORUM
 from oneleader.spec.traversal import walk_with_callees
 
 
-def derive_needs(settings: list[Setting], clauses: Collection[str], run: RunContext) -> Needs | None:
-    """Return the hypotheses that suffice in the worlds of some sizes, or None if the clauses do not.
-
-    The spec must have a leader, and its network must be a monotonic message set.
+def derive_needs(setting: Setting, sizes: Iterable[int], clauses: Collection[str], run: RunContext) -> Needs | None:
+    """Return the hypotheses that suffice in the clusters of some sizes, or None if the clauses do not.
 
     Raises:
-        UnprovableError: A focused world does not support the spec.
+        UnprovableError: The circuit does not support the spec.
         OutOfTimeError: The deadline has passed.
     """
-    flow = DataFlow(settings[0].protocol, ())
-    parts = _list_parts(settings[0], clauses)
-    goals = [
-        claim.name for claim in list_state_goals(settings[0]) if claim.name not in (*clauses, MINORITY_CANNOT_ELECT)
-    ]
-    goals += [*(claim.name for claim in list_step_goals(settings[0])), FAILURE]
-    names = dict[ProofGoal, str]((*parts.items(), *((Goal(name), name) for name in goals)))
-    numbers, used = NumberUses(flow).list_world_numbers(), dict[tuple[str, ProofGoal], list[InvariantPart]]()
-    for setting in settings:
-        queries, is_first = WorldQueries(FocusedWorld(setting, numbers, flow.term_fields, run)), setting is settings[0]
-        for aim in names:
-            for _, step, violation in queries.iter_violations(aim):
-                known = used.setdefault((step, aim), [] if isinstance(aim, Goal) else [aim])
-                if (added := _find_further(queries, violation, known, parts, is_first=is_first)) is None:
+    spec = extract_spec(setting)
+    sorting = (find_sorting(spec) if has_order_entry(clauses) else None) or keep_all_messages(spec)
+    facts = Facts(spec, sorting)
+    shapes = Shapes()
+    lengths = {claim.name: len(list(walk_with_callees(spec, claim))) for claim in spec.properties}
+    support: dict[str, dict[int, list[str]]] = {}
+    implications: dict[tuple[str, str], tuple[str, ...]] = {}
+    clusters = [Cluster(spec, size, sorting, shapes) for size in sizes]
+    given: list[str] = []
+    for cluster in clusters:
+        instances = Instances(facts, cluster)
+        queries = Queries(instances, run)
+        parts = sorted((name for name in instances.holds if name in clauses), key=lambda name: lengths.get(name, 0))
+        given = [name for name in parts if not queries.solver.is_possible(instances.negate(name))]
+        for goal in (*parts, *queries.step_claims, FAILURE):
+            for index in range(len(instances.cluster.steps)):
+                known = support.setdefault(goal, {}).setdefault(index, [*given, *([goal] if goal in parts else [])])
+                if (added := _find_further(queries, goal, index, known, parts)) is None:
                     return None
                 known += added
-    needs = {(step, names[aim]): tuple(parts[part] for part in known) for (step, aim), known in used.items()}
-    needs["", MINORITY_CANNOT_ELECT] = needs.get(("", LEADER_HOLDS_QUORUM), (LEADER_HOLDS_QUORUM,))
-    return needs
-
-
-def _list_parts(setting: Setting, clauses: Collection[str]) -> dict[InvariantPart, str]:
-    """Return the clauses with their names, shortest first. As lemmas, they are encoded much faster."""
-    declared = {claim.name: claim for claim in setting.protocol.properties}
-    sizes = {name: len(list(walk_with_callees(setting.protocol, claim))) for name, claim in declared.items()}
-    names = (claim.name for claim in list_state_properties(setting) if claim.name in clauses)
-    return {
-        Lemma(quantify_over_self(claim.expression, claim.about), name, "")
-        if (claim := declared.get(name))
-        else name: name
-        for name in sorted(names, key=lambda name: sizes.get(name, 0))
-    }
+        for goal in (name for name in instances.holds if name not in parts):
+            known = list(implications.get(("", goal), given))
+            if (added := _find_further(queries, goal, None, known, parts)) is None:
+                return None
+            implications["", goal] = (*known, *added)
+    needs = {**assign_needs(setting, clusters[0].steps, support, given), **implications}
+    return needs | {("", MINORITY_CANNOT_ELECT): implications.get(("", LEADER_HOLDS_QUORUM), (LEADER_HOLDS_QUORUM,))}
 
 
 def _find_further(
-    queries: WorldQueries,
-    violation: list[int],
-    known: list[InvariantPart],
-    parts: Iterable[InvariantPart],
-    *,
-    is_first: bool,
-) -> list[InvariantPart] | None:
-    """Return few parts that rule out a violation together with the `known` ones, or None if all do not."""
-    if find_core(queries, violation, known, GUESS_CONFLICTS, trusts_hard=not is_first) is not None:
+    queries: Queries, goal: str, index: int | None, known: Sequence[str], parts: Sequence[str]
+) -> list[str] | None:
+    """Return few parts that prove a goal together with the `known` ones, or None if all of them do not."""
+    if not isinstance(queries.find_core(goal, index, known, GUESS_CONFLICTS), NoCore):
         return []
     others = [part for part in parts if part not in known]
-    limit = FIRST_WORLD_CONFLICTS if is_first else LATER_WORLD_CONFLICTS
-    if (core := find_core(queries, violation, [*known, *others], limit, trusts_hard=True)) is None:
-        return None
-    core = minimize_core(queries, violation, known, others, core)
+    core: list[Part] | NoCore = queries.find_core(goal, index, [*known, *others], MAX_CONFLICTS)
+    if isinstance(core, NoCore):
+        return others if core is NoCore.TOO_HARD else None
+    core = queries.shrink_core(goal, index, known, core)
     return [part for part in others if part in core]

@@ -1,206 +1,187 @@
-"""Sample reachable states with the native walker, and try to refute clauses with further walks.
-
-The walker is the one that looks for bugs before a proof, so it is usually compiled already. All seeds are fixed.
-"""
+"""Sample the reachable states of a cluster by running its circuit."""
 
 from __future__ import annotations
 
-import random
-from array import array
-from collections import defaultdict
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
-from itertools import chain, cycle, islice
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain
+from typing import Any, NamedTuple
 
-from oneleader.modelcheck.analysis.reductions import Reductions
+import numpy as np
+from numpy.typing import NDArray
+
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.evidence.outcome import Limits, raise_if_interrupted
-from oneleader.modelcheck.native.bindings.engine import Explorer
-from oneleader.modelcheck.native.bindings.random_walk import MEMORY_BYTES, branch_from, compile_walker, walk
-from oneleader.modelcheck.proof.invariants.common.clause_source import FIRST_SIZE
-from oneleader.modelcheck.proof.invariants.data.engine import Cube, Engine
-from oneleader.modelcheck.proof.invariants.data.packed_states import Packing
-from oneleader.modelcheck.proof.invariants.data.schema import MAX_PROCESSES, Rows, Schema
+from oneleader.modelcheck.proof.invariants.data.engine import LANES, WORDS, Engine, Program, Words
+from oneleader.modelcheck.proof.invariants.data.world.cluster import Cluster
+from oneleader.modelcheck.proof.invariants.data.world.gates import MAX_LEAVES, Number
+from oneleader.modelcheck.proof.invariants.data.world.solver import Leaves
+from oneleader.modelcheck.proof.invariants.data.world.state import State
+from oneleader.modelcheck.proof.invariants.data.world.step import Pace, Step
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
-from oneleader.modelcheck.proof.trusted.encode.setting import Setting
-from oneleader.modelcheck.search.options import Options
-from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope, plan_walks
-from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.protocol import Fault
 
-WALK_COUNTS = (3000, 1200)
-"""The first walks in the smallest cluster, and in the largest."""
-ATLAS_SEED_STATES = 500
-"""The states of those walks from which the further ones start."""
-ROUND_WALKS, WALK_LENGTHS = 32, (8, 16, 32)
-"""The further walks between two choices of their starts, and their possible lengths."""
-QUICK_COUNT = 3000
-"""The samples on which every candidate is tried. Only a clause that a proof uses is tried on all."""
-ATTACK_WALKS, ATTACK_STEPS = 60, 16
-"""The walks for each literal of a clause, from states that satisfy its other literals."""
-NEAR_SAMPLES = 4000
-"""The samples among which such states are sought."""
-TRIAL_WALKS, TRIAL_STEPS = 200, 30
-"""The walks that look for a violation after a counterexample to induction."""
-SPREAD_WALKS, SPREAD_STRIDE = 30, 8
-"""The walks from a state that has refuted a clause, and how many of their states give one quick sample."""
+MAX_BLOCKS = 2500
+STARTS = 8 * WORDS
+"""The different states from which the walks of one block start."""
+MAX_INITIAL_TRIES = 200
+FREE_MESSAGE_WEIGHT = 3
+"""A message that arrives with random fields rarely passes its guard, so it gets more turns."""
+
+type Columns = NDArray[np.uint64]
+"""Single states, with a row for each bit and a column of 0s and 1s for each state."""
+type View = Sequence[Sequence[int]]
+"""For each of some pairs of processes, the literals that tell their situations apart."""
 
 
-@dataclass(frozen=True, eq=False)
-class _Walker:
-    explorer: Explorer
-    packing: Packing
-    atlas: array[int]
-    """The situations of its model that `explore` has found."""
+class _Atlas(NamedTuple):
+    """The situations that the samples have had under one view."""
 
-    @property
-    def words(self) -> int:
-        return self.explorer.emitted.layout.words
+    memory: NDArray[np.uint8]
+    program: Program
+    pairs: int
+    atoms: int
 
 
 class Samples:
-    """The states that are taken to be reachable. Creating it takes the first walks.
+    """The states of a cluster that are taken to be reachable. They are the first `count` blocks of `pool`.
 
-    Attributes:
-        violated: A property that one of these walks has violated.
+    A node must time out before the others move on, so a plain sorted walk rarely reaches a second leader with data.
+    Further walks therefore start from the smallest state of each rare situation.
 
     Raises:
-        UnprovableError: No model can be walked. It also raises the errors of `compile_walker`.
+        UnprovableError: Random constants do not satisfy the assumptions.
     """
 
-    def __init__(self, engine: Engine, schema: Schema, settings: Sequence[Setting], run: RunContext) -> None:
-        self._engine, self._random, self._run = engine, random.Random(0), run
-        self._walkers: list[_Walker] = []
-        self._packed: list[tuple[_Walker, array[int]] | None] = []
-        self.violated: str | None = None
-        for count, models in zip(WALK_COUNTS, _iter_models(settings, run), strict=False):
-            for model in models:
-                explorer = compile_walker(model, Reductions(), run, is_brief=True)
-                self._walkers.append(
-                    walker := _Walker(explorer, Packing(schema, explorer.emitted.layout), engine.create_atlas())
-                )
-                states, limits = array("Q"), Limits(1, MEMORY_BYTES, run=run)
-                outcome = walk(explorer, limits, 1, count // len(models), visited=states).outcome
-                run.check()
-                raise_if_interrupted(outcome.status)
-                self.violated = self.violated or next((hit.checked.name for hit in outcome.violations), None)
-                engine.make_quick(self._add(walker, states))
-                self._add_novel(walker, states[: ATLAS_SEED_STATES * walker.words])
-        if not self._walkers:
-            raise UnprovableError("a spec without a check of a small cluster")
-        for sample in self._random.sample(range(len(self._packed)), min(QUICK_COUNT, len(self._packed))):
-            engine.make_quick(sample)
+    def __init__(self, engine: Engine, cluster: Cluster, views: Iterable[View], run: RunContext) -> None:
+        self._engine = engine
+        self._cluster = cluster
+        self._run = run
+        self._bits = cluster.bit_count
+        self._layout = self._list_bits(cluster.before)
+        self._lent: list[NDArray[Any]] = []
+        self._moves = np.array(list(self._iter_moves()), np.int64)
+        self._atlases = list(map(self._create_atlas, views))
+        self._noted = 0
+        self.pool: Words = np.empty((MAX_BLOCKS, self._bits, WORDS), np.uint64)
+        self.count = 0
+        self.initial = self._create_initial_block()
+        self.add(self.initial[None])
+        self.add(self.walk(self.initial, rounds=60, snapshots=16))
 
-    def explore(self, rounds: int, *, is_large: bool) -> None:
-        """Add samples by walks from rare situations, in the smallest cluster or in the largest.
+    def add(self, blocks: Words) -> None:
+        blocks = blocks[: MAX_BLOCKS - self.count]
+        self.pool[self.count : self.count + len(blocks)] = blocks
+        self.count += len(blocks)
 
-        The first walks tell states apart by their numbers, so they mostly continue from those that have used up the
-        bounds. A situation keeps only the order of the numbers, and is continued from its smallest state.
-        """
-        engine, first = self._engine, len(self._packed)
-        sizes = self._walkers[-1 if is_large else 0].explorer.model.sizes
-        for walker in islice(cycle(item for item in self._walkers if item.explorer.model.sizes == sizes), rounds):
-            self._run.check()
-            chosen = (self._packed[engine.choose_start(walker.atlas, self._draw_seed())] for _ in range(ROUND_WALKS))
-            starts = array("Q", chain.from_iterable(state for _, state in filter(None, chosen)))
-            states = branch_from(walker.explorer, starts, self._random.choice(WALK_LENGTHS), self._draw_seed())
-            self._add_novel(walker, states or array("Q"))
-        added = range(first, len(self._packed))
-        for sample in self._random.sample(added, min(QUICK_COUNT // 2, len(added))):
-            engine.make_quick(sample)
+    def walk(self, start: Words, *, rounds: int, snapshots: int) -> Words:
+        """Return blocks along walks from a block. In a round, each process gets one turn for each step on average."""
+        self._run.check()
+        blocks = np.empty((snapshots, self._bits, WORDS), np.uint64)
+        interval = max(1, rounds * len(self._moves) // snapshots)
+        self._engine.call("walk", self._moves, len(self._moves), start.copy(), self._bits, interval, snapshots, blocks)
+        return blocks
 
-    def find(self, cube: Cube, first: int) -> bool:
-        """Return whether a sample from `first` on satisfies a cube."""
-        for sample in self._engine.find_samples(cube, first):
-            self._spread_from(sample)
-            return True
-        return False
+    def explore(self, count: int) -> None:
+        """Add that many blocks of walks from states in which two processes are in a rare situation."""
+        engine = self._engine
+        chosen = np.empty((len(self._atlases), STARTS // len(self._atlases)), np.int64)
+        for _ in range(count):
+            for starts, (memory, program, pairs, atoms) in zip(chosen, self._atlases, strict=True):
+                engine.call("note", memory, program.code, pairs, atoms, self.pool, self._bits, self._noted, self.count)
+                engine.call("choose_starts", memory, starts, len(starts))
+            self._noted = self.count
+            rounds = int(engine.random.choice((8, 16, 32)))
+            self.add(self.walk(spread(_fetch(self.pool, chosen.ravel())), rounds=rounds, snapshots=6))
 
-    def attack(self, cube: Cube) -> bool:
-        """Return whether a walk reaches a cube from a sample that nearly satisfies it."""
-        engine, (frame, literals) = self._engine, cube
-        for omitted in literals:
-            rest = frame, tuple(literal for literal in literals if literal != omitted)
-            found = engine.find_quick_samples(rest, ATTACK_WALKS // 2)
-            found += engine.find_samples(rest, limit=NEAR_SAMPLES, count=ATTACK_WALKS // 2)
-            near = [self._packed[sample] for sample in found]
-            starts: defaultdict[_Walker, array[int]] = defaultdict(lambda: array("Q"))
-            for walker, state in filter(None, self._random.choices(near, k=ATTACK_WALKS) if near else ()):
-                starts[walker] += state
-            if any(self._walk_towards(cube, walker, states) for walker, states in starts.items()):
-                return True
-        return False
+    def find(self, program: Program, *, first: int = 0, room: int = 1, among: Words | None = None) -> Columns:
+        """Return up to `room` states that satisfy a program, from the block `first` on."""
+        blocks = self.pool[: self.count] if among is None else among
+        found = np.empty(room, np.int64)
+        count = self._engine.call("scan", program.code, blocks, self._bits, first, len(blocks), found, room)
+        return _fetch(blocks, found[:count])
 
-    def is_harmless(self, state: Rows) -> bool:
-        """Return whether no short walk from a state violates a property."""
-        trials = (
-            branch_from(walker.explorer, packed * TRIAL_WALKS, TRIAL_STEPS, self._draw_seed())
-            for walker, packed in self._pack(state)
-        )
-        return None not in trials
+    def attack(self, violation: Program, near_misses: Iterable[Program]) -> Columns | None:
+        """Return a violation of a clause that walks reach from states which nearly violate it, if there is one."""
+        for near_miss in near_misses:
+            if (starts := self.find(near_miss, room=STARTS)).size:
+                found = self.find(violation, among=self.walk(spread(starts), rounds=16, snapshots=16))
+                if found.size:
+                    return found
+        return None
 
-    def admit(self, before: Rows, after: Rows) -> None:
-        """Take a step to be reachable, and the states that follow it."""
-        for walker, packed in self._pack(after):
-            self._spread_from(self._add(walker, packed))
-        for rows in (before, after):
-            self._engine.add_sample(rows)
-            self._engine.make_quick(len(self._packed))
-            self._packed.append(None)
+    def draw_leaves(self, block: Words | None = None) -> Leaves:
+        """Return 64 states of a block, or of a random one."""
+        random = self._engine.random
+        leaves = np.zeros(MAX_LEAVES, np.uint64)
+        leaves[: self._bits] = (self.pool[random.integers(self.count)] if block is None else block)[
+            :, random.integers(WORDS)
+        ]
+        return leaves
 
-    def _pack(self, state: Rows) -> list[tuple[_Walker, array[int]]]:
-        """Return the first walker whose model contains a state, with the packed state, or else nothing."""
-        return [(walker, packed) for walker in self._walkers if (packed := walker.packing.pack(state)) is not None][:1]
+    def take_step(self, leaves: Leaves, step: Step) -> Columns | None:
+        """Return the state after a step from the first lane, or None if its messages do not fit."""
+        after, fits = self._cluster.take(step)
+        values = self._engine.read(self._cluster.circuit, [fits, *self._list_bits(after)], leaves)
+        column = np.zeros((self._bits, 1), np.uint64)
+        column[self._layout >> 1, 0] = values[1:]
+        return column if values[0] else None
 
-    def _walk_towards(self, cube: Cube, walker: _Walker, starts: array[int]) -> bool:
-        states = branch_from(walker.explorer, starts, ATTACK_STEPS, self._draw_seed()) or array("Q")
-        first = len(self._packed)
-        self._engine.add_packed(walker.packing.plan, states, walker.words)
-        found = self._engine.find_samples(cube, first)
-        self._engine.truncate(first)
-        for offset in ((sample - first) * walker.words for sample in found):
-            self._spread_from(self._add(walker, states[offset : offset + walker.words]))
-        return bool(found)
+    def _list_bits(self, state: State, swap: tuple[str, int] | None = None) -> NDArray[np.int32]:
+        return np.array(list(chain(*self._cluster.group_bits(state, swap).values())), np.int32)
 
-    def _spread_from(self, sample: int) -> None:
-        """Make a rare sample a quick one, with some of its successors. They probably refute similar clauses."""
-        if (packed := self._packed[sample]) is not None:
-            walker, state = packed
-            states = branch_from(walker.explorer, state * SPREAD_WALKS, ATTACK_STEPS, self._draw_seed()) or array("Q")
-            for successor in range(self._add(walker, states), len(self._packed), SPREAD_STRIDE):
-                self._engine.make_quick(successor)
-        self._engine.make_quick(sample)
+    def _iter_moves(self) -> Iterator[tuple[int, ...]]:
+        """Yield a row of `struct move` for each step and each process."""
+        cluster = self._cluster
+        permutations: dict[tuple[str, int], int] = {}
+        for process in ((kind, number) for kind, size in cluster.domain.sizes.items() for number in range(size)):
+            permutation = np.zeros(self._bits, np.int32)
+            permutation[self._layout >> 1] = self._list_bits(cluster.before, process) >> 1
+            permutations[process] = self._lend(permutation)
+        for index, step in enumerate(cluster.steps):
+            after, fits = cluster.take(step)
+            new = self._list_bits(after)
+            changed = new != self._layout
+            is_enabled = cluster.circuit.all((step.enabled, step.fails ^ 1, fits, cluster.is_in_order(step)))
+            code = self._lend(self._engine.compile(cluster.circuit, [is_enabled, *new[changed]]).code)
+            targets = self._lend(np.array([0, *self._layout[changed] >> 1], np.int32))
+            is_free = step.pace is Pace.DELIVERY and step.name not in cluster.sorting.kept
+            for number, ((kind, _), address) in enumerate(permutations.items()):
+                if kind == step.kind and changed.any():
+                    yield from [(code, targets, address, index, number, step.pace)] * (
+                        FREE_MESSAGE_WEIGHT if is_free else 1
+                    )
 
-    def _add(self, walker: _Walker, states: array[int]) -> int:
-        """Add samples, and return the number of the first."""
-        first, words = len(self._packed), walker.words
-        self._engine.add_packed(walker.packing.plan, states, words)
-        self._packed += ((walker, states[offset : offset + words]) for offset in range(0, len(states), words))
-        return first
+    def _lend(self, array: NDArray[Any]) -> int:
+        """Return the address of an array, and keep it alive."""
+        self._lent.append(array)
+        return array.ctypes.data
 
-    def _add_novel(self, walker: _Walker, states: array[int]) -> None:
-        added, words = self._engine.add_novel(walker.atlas, walker.packing.plan, states, walker.words), walker.words
-        self._packed += ((walker, states[at * words : (at + 1) * words]) for at in added)
+    def _create_atlas(self, view: View) -> _Atlas:
+        values = (value for row in chain(*self._cluster.before.cells.values()) for value in row.values())
+        numbers = [bit for value in values if isinstance(value, Number) for bit in value.bits]
+        program = self._engine.compile(self._cluster.circuit, [*chain(*view), *numbers])
+        return _Atlas(np.zeros(self._engine.library.lanes_measure_atlas(), np.uint8), program, len(view), len(view[0]))
 
-    def _draw_seed(self) -> int:
-        return self._random.getrandbits(63)
-
-
-def _iter_models(settings: Sequence[Setting], run: RunContext) -> Iterator[list[Model]]:
-    """Yield the models with the highest bounds for the smallest cluster, and then for the largest."""
-    first = settings[0]
-    clusters = tuple(setting.model.sizes for setting in settings if max(setting.model.sizes) >= FIRST_SIZE)
-    options = Options(Limits(run=run), network=first.network, faults=_get_other_faults(first))
-    by_size: defaultdict[tuple[int, ...], list[tuple[bool, Model]]] = defaultdict(list)
-    for target in (
-        plan_walks(first.protocol, first.protocol.checks, WalkScope(clusters), options) if first.protocol.checks else ()
-    ):
-        if max(target.model.sizes) <= MAX_PROCESSES:
-            by_size[target.model.sizes].append((target.row != target.declared, target.model))
-    for targets in by_size.values():
-        yield [model for is_raised, model in targets if is_raised] or [model for _, model in targets]
+    def _create_initial_block(self) -> Words:
+        cluster = self._cluster
+        program = self._engine.compile(cluster.circuit, [cluster.is_initial, *self._list_bits(cluster.initial)])
+        block = np.zeros((self._bits, WORDS), np.uint64)
+        is_filled = np.zeros(WORDS, np.uint64)
+        for _ in range(MAX_INITIAL_TRIES):
+            values = self._engine.run(program, np.zeros_like(block))
+            outputs = values[program.outputs >> 1] ^ -(program.outputs[:, None] & 1).astype(np.uint64)
+            block[self._layout >> 1] |= outputs[1:] & outputs[0] & ~is_filled
+            is_filled |= outputs[0]
+            if not (~is_filled).any():
+                return block
+        if not len(lanes := np.flatnonzero(np.unpackbits(is_filled.view(np.uint8), bitorder="little"))):
+            raise UnprovableError("constants that few assignments satisfy")
+        return spread(_fetch(block[None], lanes))
 
 
-def _get_other_faults(setting: Setting) -> tuple[Fault, ...] | None:
-    """Return the faults if they are not the spec's own. Otherwise the models equal those of the earlier walks."""
-    return None if set(setting.faults) >= set(setting.protocol.faults) else setting.faults
+def spread(columns: Columns) -> Words:
+    """Return a block with copies of some states, in eight lanes each."""
+    chosen = columns[:, np.arange(STARTS) % columns.shape[1]]
+    return np.ascontiguousarray(-chosen.astype(np.uint8)).view(np.uint64)
+
+
+def _fetch(blocks: Words, numbers: NDArray[np.int64]) -> Columns:
+    return blocks[numbers // LANES, :, numbers // 64 % WORDS].T >> (numbers % 64).astype(np.uint64) & np.uint64(1)

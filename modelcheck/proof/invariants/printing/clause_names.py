@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import assert_never
 
 from oneleader.modelcheck.base.words import join_words
-from oneleader.modelcheck.proof.invariants.data.clause import DataClause
 from oneleader.modelcheck.proof.invariants.relational.fact import Fact, Form
 from oneleader.modelcheck.proof.invariants.relational.frames import Clause
 from oneleader.modelcheck.proof.invariants.relational.lease_timers import ClockType
@@ -22,12 +21,10 @@ STOP_WORDS = frozenset(("a", "an", "is", "it", "its", "one", "that", "the"))
 """Words that are omitted from names."""
 
 
-def describe_part(part: Clause | DataClause | Candidate | Lemma) -> tuple[str, str]:
+def describe_part(part: Clause | Candidate | Lemma) -> tuple[str, str]:
     """Return a name and a description for a part of an invariant."""
     if isinstance(part, Lemma):
         return slugify(part.name), part.role
-    if isinstance(part, DataClause):
-        return _describe_data_clause(part)
     if isinstance(part, Clause):
         names = [name for at in sorted(part.spoken) for name in _iter_names(part.frame.values[at])]
         facts = [fact.declared_name or "led" for fact in part.frame.facts if fact.form is not Form.PROCESS]
@@ -40,17 +37,16 @@ def describe_part(part: Clause | DataClause | Candidate | Lemma) -> tuple[str, s
     return slugify(" ".join(words)), f"a condition on {_join_words(names) or 'the processes'} for {subjects}"
 
 
-def _describe_data_clause(clause: DataClause) -> tuple[str, str]:
-    atoms, facts = [atom for atom, _ in clause.conditions], clause.frame.facts
-    plain = [name for atom in atoms if not atom.meaning for name in _iter_names(atom.expression)]
-    names = plain or [name for atom in atoms for name in _iter_names(atom.expression)]
-    subjects = _join_words(_describe_fact(fact) for fact in facts)
-    subjects = f"each pair of {subjects}s" if len(facts) == 2 and facts[0].name == facts[1].name else f"each {subjects}"
+def describe_data_clause(facts: Sequence[Fact], tests: Sequence[Expression], *, has_quorum: bool) -> tuple[str, str]:
+    """Return a name and a description for a clause with some tests of its facts."""
+    names = list(dict.fromkeys(name for test in tests for name in _iter_names(test)))
+    subjects = _join_words(map(_describe_fact, facts))
+    if len({fact.name for fact in facts}) == 1 < len(facts):
+        subjects = f"{'pair' if len(facts) == 2 else 'triple'} of {subjects}s"
     relations = dict.fromkeys(fact.declared_name or "led" for fact in facts if fact.form is not Form.PROCESS)
-    meanings = [atom.meaning for atom in atoms if atom.meaning]
-    suffix = "" if not meanings else "quorum" if meanings[0].startswith("a quorum") else "origin"
-    name = slugify(" ".join((*relations, " and ".join(dict.fromkeys(names)) or "processes", suffix)))
-    return name, ": ".join((f"a condition on {_join_words(names) or 'the processes'} for {subjects}", *meanings))
+    name = " ".join((*relations, " and ".join(names) or "processes", "quorum" if has_quorum else ""))
+    description = f"a condition on {_join_words(names) or 'the processes'} for each {subjects}"
+    return name, description + (", with a quorum" if has_quorum else "")
 
 
 def slugify(text: str) -> str:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Collection
 from itertools import chain, count
 
-from oneleader.modelcheck.proof.invariants.data.clause import DataClause
 from oneleader.modelcheck.proof.invariants.printing.clause_names import describe_part
 from oneleader.modelcheck.proof.invariants.printing.clause_text import ClauseWriter, candidate_to_expression
 from oneleader.modelcheck.proof.invariants.relational.frames import Clause
@@ -22,7 +21,7 @@ from oneleader.spec.typechecking.names import BUILT_IN, RESERVED, STANDARD_PROPE
 def declare_part(
     protocol: Protocol,
     taken: Collection[str],
-    part: Clause | DataClause | Candidate | Lemma,
+    part: Clause | Candidate | Lemma,
     without: frozenset[FaultKind],
 ) -> ClauseDeclaration:
     """Build the declaration of a part of an invariant, with a name that is neither in `taken` nor in the spec."""

@@ -15,7 +15,7 @@ from oneleader.spec.traversal import find_nodes, walk_with_callees
 from oneleader.spec.types import find_numeric_type, kind_of
 
 Place = tuple[str, str | int]
-"""A process type and a variable, or a message and the index of a field."""
+"""A process type and a variable, a message and the index of a field, or the qualified parameter of an input and 0."""
 TOKEN: Place = ("", 0)
 
 
@@ -70,6 +70,8 @@ def make_locator(protocol: Protocol) -> Callable[[ir.Expression], set[Place]]:
     fields: dict[object, Place] = {
         field: (receipt.message, at) for receipt in receipts for at, field in enumerate(receipt.parameters)
     }
+    inputs = find_nodes(protocol.handlers, ir.OnInput)
+    fields |= {item: (event.qualify(item), 0) for event in inputs for item in event.parameters}
     fields |= {led.token: TOKEN for led in find_nodes(protocol.properties, ir.LeaderQuantification)}
 
     def locate(expression: ir.Expression) -> set[Place]:

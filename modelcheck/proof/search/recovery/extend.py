@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import lru_cache, partial
+from itertools import takewhile
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext, make_plain_run
-from oneleader.modelcheck.proof.invariants.common.inferred_clauses import LEARNED_ROLE
+from oneleader.modelcheck.proof.invariants.common.inferred_clauses import LEARNED_ROLE, merge_clauses
 from oneleader.modelcheck.proof.search.attempts import ProofOptions, count_proved_sizes
 from oneleader.modelcheck.proof.search.recovery.goals import is_provable, prove_goal
 from oneleader.modelcheck.proof.search.recovery.lemmas import (
@@ -23,6 +24,7 @@ from oneleader.modelcheck.proof.trusted.encode.claims import StatePredicate
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.obligations import build_invariant
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import has_order_entry, is_order_entry
 from oneleader.modelcheck.proof.trusted.recovery.confirmation import QUERY_SECONDS
 from oneleader.modelcheck.proof.trusted.recovery.schedule import (
     CAN_ELECT,
@@ -38,6 +40,7 @@ from oneleader.modelcheck.proof.trusted.result import Proof, RecoveryGap
 from oneleader.modelcheck.proof.trusted.scope import Assumptions, expand_size, make_proof_setting, make_untimed_setting
 from oneleader.modelcheck.proof.trusted.solving.discharge import discharge
 from oneleader.modelcheck.search.reuse import recall_or_compute
+from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Protocol
 
 LEMMA_SIZE = 3
@@ -45,11 +48,16 @@ LEMMA_SIZE = 3
 
 
 def add_recovery(
-    proof: Proof, wanted: ProofOptions, run: RunContext = DEFAULT_RUN, goals: Sequence[str] | None = None
+    proof: Proof,
+    wanted: ProofOptions,
+    run: RunContext = DEFAULT_RUN,
+    goals: Sequence[str] | None = None,
+    on_goal: Callable[[Proof], None] = lambda _: None,
 ) -> Proof:
     """Prove recovery goals for the sizes whose safety is proved. A goal that is not shown changes nothing.
 
-    By default, the goals are the spec's `recovers` properties and that every quorum can elect a leader.
+    By default, the goals are the spec's `recovers` properties and that every quorum can elect a leader. `on_goal`
+    receives the proof so far, which a caller can keep if the time runs out.
     """
     sizes = [size.size for size in proof.sizes if size.proved and (size.size or None in wanted.sizes)]
     if not sizes or not supports_recovery(proof, wanted):
@@ -57,7 +65,15 @@ def add_recovery(
     if goals is None:
         goals = [CAN_ELECT, *(claim.name for claim in list_recovers(proof.original))]
     run = run.pursue("proving that the cluster can recover")
-    results = {goal: _prove(proof, goal, sizes, wanted, run) for goal in goals}
+    proof = _add_election_clauses(proof, wanted, run)
+    results: dict[str, list[RecoveryProof]] = {}
+
+    def conclude() -> Proof:
+        return replace(proof, recovery=tuple(found for proofs in results.values() for found in proofs))
+
+    for goal in goals:
+        results[goal] = _prove(proof, goal, sizes, wanted, run)
+        on_goal(conclude())
     missing = [goal for goal in goals if len(results[goal]) < len(sizes)]
     if missing and wanted.search:
         extended = _add_lemmas(proof, wanted, run)
@@ -65,6 +81,7 @@ def add_recovery(
             proof = replace(extended, recovery=())  # The lemmas may allow schedules that suit more sizes.
             for goal in missing:
                 results[goal] = max(results[goal], _prove(proof, goal, sizes, wanted, run), key=len)
+                on_goal(conclude())
     if CAN_ELECT in results:
         remaining = [size for size in sizes if all(found.size != size for found in results[CAN_ELECT])]
         results[CAN_ELECT_OR_HAS_LEADER] = _prove(proof, CAN_ELECT_OR_HAS_LEADER, remaining, wanted, run)
@@ -73,7 +90,7 @@ def add_recovery(
             if not results[goal] and not (goal == CAN_ELECT and results[CAN_ELECT_OR_HAS_LEADER]):
                 attempts = (_prove(proof, aided, sizes, wanted, run) for aided in _list_aided_goals(proof, goal))
                 results[goal] = next(filter(None, attempts), [])
-    return replace(proof, recovery=tuple(found for proofs in results.values() for found in proofs))
+    return conclude()
 
 
 def _list_aided_goals(proof: Proof, goal: str) -> list[str]:
@@ -91,10 +108,12 @@ def try_recovery(proof: Proof, options: ProofOptions, run: RunContext) -> Proof:
         return proof
     if not supports_recovery(proof, options):
         return replace(proof, recovery_gap=RecoveryGap.UNSUPPORTED)
+    so_far = [proof]
+    limited = run.within(options.recovery_seconds).within_cpu(options.recovery_cpu_seconds)
     try:
-        proof = add_recovery(proof, options, run.within(options.recovery_seconds))
+        proof = add_recovery(proof, options, limited, on_goal=so_far.append)
     except OutOfTimeError:
-        return replace(proof, recovery_gap=RecoveryGap.OUT_OF_TIME)
+        return replace(so_far[-1], recovery_gap=RecoveryGap.OUT_OF_TIME)
     return replace(proof, recovery_gap=RecoveryGap.NO_SCHEDULE)  # The reason for any goal that is still open.
 
 
@@ -123,9 +142,15 @@ def is_election_promising(protocol: Protocol, jobs: int) -> bool:
 
 
 def list_recovery_clauses(proof: Proof) -> tuple[str, ...]:
-    """Return the clauses that recovery proofs assume. Learned clauses have too many instances."""
-    learned = {clause.name for clause in proof.inferred if clause.role == LEARNED_ROLE}
-    return tuple(name for name in proof.clauses if name not in learned)
+    """Return the clauses that recovery proofs assume.
+
+    Learned clauses have too many instances. Those about sorted runs say little about a node in an earlier term.
+    """
+    unused = {clause.name for clause in proof.inferred if clause.role == LEARNED_ROLE}
+    if has_order_entry(proof.clauses) and proof.reduced is not None and not is_order_entry(proof.clauses[-1]):
+        about_sorted_runs = takewhile(lambda name: not is_order_entry(name), proof.clauses)
+        unused |= {clause.name for clause in proof.inferred}.intersection(about_sorted_runs)
+    return tuple(name for name in proof.clauses if name not in unused)
 
 
 def instantiate(proof: Proof, size: int | None) -> tuple[Setting, Sequence[StatePredicate]]:
@@ -168,13 +193,29 @@ def _add_lemmas(proof: Proof, wanted: ProofOptions, run: RunContext) -> Proof | 
         if not lemmas:
             return None
         added = tuple(ClauseDeclaration(lemma.name, lemma.description, lemma.expression) for lemma in lemmas)
-        clauses = (*proof.clauses, *(lemma.name for lemma in lemmas))
-        extended = replace(proof, protocol=append_clauses(proof.protocol, added), clauses=clauses)
-        settings = {size.size: extended.setting(size.size) for size in proof.sizes if size.proved}
-        run.report(f"recovery needs a stronger invariant; proving safety again with {len(clauses)} clauses")
-        proofs = discharge(settings, clauses, wanted.seconds, run, earlier=proof.sizes)
-        results = {size.size: size for size in proofs}
-        if all(size.proved for size in results.values()):
-            sizes = tuple(results.get(size.size, size) for size in proof.sizes)
-            return replace(extended, inferred=(*proof.inferred, *added), sizes=sizes)
+        return _add_clauses(proof, added, wanted, run)
     return None
+
+
+def _add_election_clauses(proof: Proof, wanted: ProofOptions, run: RunContext) -> Proof:
+    """Give a proof over sorted runs the clauses of its reduced proof, which describe every term."""
+    if proof.reduced is None or not proof.clauses or not is_order_entry(proof.clauses[-1]):
+        return proof
+    with suppress(UnprovableError, SpecError):
+        added = merge_clauses(proof.original, proof.reduced.inferred, taken=proof.clauses)
+        return _add_clauses(proof, added, wanted, run) or proof
+    return proof
+
+
+def _add_clauses(
+    proof: Proof, added: tuple[ClauseDeclaration, ...], wanted: ProofOptions, run: RunContext
+) -> Proof | None:
+    clauses = (*proof.clauses, *(clause.name for clause in added))
+    extended = replace(proof, protocol=append_clauses(proof.protocol, added), clauses=clauses)
+    settings = {size.size: extended.setting(size.size) for size in proof.sizes if size.proved}
+    run.report(f"recovery needs a stronger invariant; proving safety again with {len(clauses)} clauses")
+    results = {size.size: size for size in discharge(settings, clauses, wanted.seconds, run, earlier=proof.sizes)}
+    if not all(size.proved for size in results.values()):
+        return None
+    sizes = tuple(results.get(size.size, size) for size in proof.sizes)
+    return replace(extended, inferred=(*proof.inferred, *added), sizes=sizes)

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from itertools import dropwhile
 
 from oneleader.modelcheck.proof.trusted.accounting import rules
 from oneleader.modelcheck.proof.trusted.accounting.axioms import find_unproved_axioms
 from oneleader.modelcheck.proof.trusted.accounting.outline import Environment, Outline, Script
 from oneleader.modelcheck.proof.trusted.accounting.steps import collect_goals, find_induction_gaps, find_missing_steps
+from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.modelcheck.semantics.properties import (
+    FAILURE,
     LEADER_HOLDS_QUORUM,
     ONE_LEADER_PER_TOKEN,
     TOKEN_NEVER_GOES_BACKWARDS,
@@ -47,7 +50,7 @@ def list_quorums(spec: ir.Protocol) -> list[ir.Definition]:
 
 
 def find_safety_gaps(
-    spec: ir.Protocol, extended: ir.Protocol, claim: SafetyClaim, clauses: Collection[str], scripts: Sequence[Script]
+    spec: ir.Protocol, extended: ir.Protocol, claim: SafetyClaim, clauses: Sequence[str], scripts: Sequence[Script]
 ) -> Iterator[str]:
     """Yield what the scripts leave out of a claim about `spec`. They encode `extended` and its `clauses`."""
     outlines = {script.name: script.outline for script in scripts if script.outline is not None}
@@ -65,6 +68,9 @@ def find_safety_gaps(
         required.discard(ONE_LEADER_PER_TOKEN)
         yield from rules.find_unproved_models(["membership"], names)
         yield from _find_refinement_gaps([initial, *outlines.values()])
+    if any(name.startswith("sorted-") for name in names):
+        yield from _find_sorting_gaps(extended, [initial, *outlines.values()], names)
+        yield from _find_misplaced_claims(outlines, clauses)
     yield from find_induction_gaps(extended, initial, list(outlines.values()), sorted(required))
     yield from find_unproved_axioms(scripts)
     for kind in (kind_of(quorum.parameters[0].type) for quorum in list_quorums(spec) if quorum.kind is None):
@@ -91,6 +97,30 @@ def _find_refinement_gaps(outlines: Sequence[Outline]) -> Iterator[str]:
             yield from (
                 f"the rule `{rule}` in the step `{step.title}`" for rule in rules.MEMBERSHIP if rule not in goals
             )
+
+
+def _find_sorting_gaps(spec: ir.Protocol, outlines: Sequence[Outline], names: Collection[str]) -> Iterator[str]:
+    """Yield the missing conditions of a proof over sorted runs."""
+    if "sorting-clocks-start-equal" not in collect_goals(outlines, None):
+        yield "that all clocks start equal"
+    for step in outlines[0].steps:
+        required = ["sorting-clock-does-not-fall", *(["sorting-sends-are-in-order"] if step.sends else [])]
+        has_actor = step.kind not in (StepKind.PARTITION, StepKind.HEAL)
+        if has_actor and not set(required) <= collect_goals(outlines, step).keys():
+            yield f"that runs can be sorted with the step `{step.title}`"
+    for claim in (claim for claim in spec.properties if claim.kind is ir.PropertyKind.STEP):
+        is_sorted = any(name.rpartition("-")[0] == f"sorted-step-property-{claim.name}" for name in names)
+        if is_sorted and f"{claim.name}-if-nothing-changes" not in collect_goals(outlines, None):
+            yield f"`{claim.name}` at a process that takes no step"
+
+
+def _find_misplaced_claims(outlines: Mapping[str, Outline], invariant: Sequence[str]) -> Iterator[str]:
+    """Yield what a sorted step proves or assumes, although that is only right for an original step."""
+    later = set(dropwhile(lambda name: not name.startswith("sorted-runs "), invariant))
+    for outline in (outline for name, outline in outlines.items() if name.startswith("sorted-")):
+        for name in (*outline.goals, *outline.hypotheses):
+            if name == FAILURE or name.startswith("sorting-") or name.partition("/")[0] in later:
+                yield f"`{name}` for the steps that are out of order"
 
 
 def find_network_gaps(spec: ir.Protocol, claimed: ir.Network, used: ir.Network) -> Iterator[str]:

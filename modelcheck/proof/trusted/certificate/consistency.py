@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from itertools import filterfalse
 from pathlib import Path
 
 from oneleader.modelcheck.base.rounding import adopt_rounding
@@ -15,7 +16,9 @@ from oneleader.modelcheck.proof.trusted.certificate.manifest import CertificateC
 from oneleader.modelcheck.proof.trusted.certificate.phrases import time_to_json
 from oneleader.modelcheck.proof.trusted.certificate.report import render_report
 from oneleader.modelcheck.proof.trusted.clauses import INFERRED_HEADING, USER_CLAUSES_HEADING
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.obligations import list_state_properties
+from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import is_order_entry, parse_order
 from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import MEMBERSHIP_THEOREM
 from oneleader.modelcheck.proof.trusted.scope import ANY, describe_sizes, find_singleton_kinds
 from oneleader.modelcheck.proof.trusted.solvers import UNSAT
@@ -226,8 +229,13 @@ def _verify_proved_sizes(group: ClaimGroup, whole: Protocol) -> Iterator[str]:
     """Check that the invariant's clauses exist, and that each claimed size has obligations that are all proved."""
     claims, prefix = group.claims, group.directory
     known = {claim.name for claim in list_state_properties(group.setting(whole, ANY))}
-    for name in sorted(set(claims.invariant) - known - {MEMBERSHIP_THEOREM}):
+    for name in sorted(filterfalse(is_order_entry, set(claims.invariant) - known - {MEMBERSHIP_THEOREM})):
         yield f"{prefix}the invariant names `{name}`, which the spec does not define under these faults"
+    try:
+        for entry in filter(is_order_entry, claims.invariant):
+            parse_order(entry)
+    except UnprovableError as problem:
+        yield f"{prefix}the invariant selects {problem.reason}"
     listed_sizes = {size.size for size in claims.sizes}
     yield from (
         f"{prefix}the certificate claims a proof for {size}, but has no obligations for it"

@@ -28,7 +28,7 @@ from oneleader.modelcheck.proof.trusted.solving.size_problem import build_size_o
 from oneleader.spec.protocol import Fault, FaultKind, Network
 
 FORMAT = "oneleader-proof"
-VERSION = 8
+VERSION = 9
 MANIFEST = "manifest.json"
 RECOVERY = "recovery/"
 GUARANTEES = "guarantees/"

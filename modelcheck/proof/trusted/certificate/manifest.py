@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 from typing import Annotated, Any, Literal
 
@@ -13,6 +14,7 @@ from oneleader.modelcheck.proof.trusted.certificate import legacy_v2
 from oneleader.modelcheck.proof.trusted.certificate.layout import FORMAT, MANIFEST, VERSION, group_directory
 from oneleader.modelcheck.proof.trusted.encode.obligations import Uses
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import has_order_entry
 from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof
 from oneleader.modelcheck.proof.trusted.runtime_models.basis import PLAIN, Basis
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
@@ -42,6 +44,9 @@ FIELDS_ADDED = {
 BASIS_ADDED = 5
 INPUT_ROUNDS_ADDED = 6
 RESTORED_ADDED = 7
+SORTED_RUNS_ADDED = 9
+FIXED_ACTOR_ADDED = 9
+"""From this version on, the first process takes the step in an obligation for a fixed size."""
 
 
 class InvalidCertificateError(Exception):
@@ -188,6 +193,7 @@ class ClaimGroup:
 
     claims: Manifest | _ClaimGroup
     assumptions: Assumptions
+    fixes_actor: bool
 
     @property
     def directory(self) -> str:
@@ -196,7 +202,8 @@ class ClaimGroup:
 
     def setting(self, whole: Protocol, size: str) -> Setting:
         number = None if size == ANY else int(size)
-        return make_proof_setting(whole, expand_size(whole, number), self.assumptions)
+        setting = make_proof_setting(whole, expand_size(whole, number), self.assumptions)
+        return replace(setting, fixes_actor=self.fixes_actor)
 
     def describe_size(self, whole: Protocol, size: str) -> str:
         without = self.assumptions.without
@@ -256,7 +263,7 @@ def read_manifest(folder: Path) -> CertificateContents:
         Network(**msgspec.to_builtins(part.network)) for part in (manifest, manifest.counters or manifest)
     )
     groups = (
-        ClaimGroup(part, Assumptions(assumed, faults, without))
+        ClaimGroup(part, Assumptions(assumed, faults, without), manifest.version >= FIXED_ACTOR_ADDED)
         for without, part in zip((frozenset[FaultKind](), *excluded_faults), parts, strict=True)
     )
     return CertificateContents(manifest, text, network, faults, tuple(groups))
@@ -277,6 +284,9 @@ def _check_version(manifest: Manifest, path: Path) -> None:
         raise InvalidCertificateError(
             f"{path} has the field `restored`, which version {manifest.version} does not allow"
         )
+    invariants = (manifest.invariant, *(part.invariant for part in manifest.stated_without))
+    if manifest.version < SORTED_RUNS_ADDED and any(map(has_order_entry, invariants)):
+        raise InvalidCertificateError(f"{path} relies on sorted runs, which version {manifest.version} does not allow")
     schedules = (steps for proof in manifest.recovery for strategy in proof.strategies for steps in strategy.schedules)
     if manifest.version < INPUT_ROUNDS_ADDED and any(step.kind == "input" for steps in schedules for step in steps):
         raise InvalidCertificateError(f"{path} has an `input` round, which version {manifest.version} does not allow")

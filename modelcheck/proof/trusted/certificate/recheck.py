@@ -43,6 +43,7 @@ from oneleader.modelcheck.proof.trusted.certificate.recovery import check_recove
 from oneleader.modelcheck.proof.trusted.certificate.reduced import verify_reduced_claims
 from oneleader.modelcheck.proof.trusted.certificate.verify_size import Cvc5Options, SizeCheckResult, check_size
 from oneleader.modelcheck.proof.trusted.clauses import omit_properties
+from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import has_order_entry
 from oneleader.modelcheck.proof.trusted.encoding_check.skips import Skip
 from oneleader.modelcheck.proof.trusted.networks import covers_unlisted_partitions
 from oneleader.modelcheck.proof.trusted.rewrite_checks import check_rewrites, check_size_encoding, rebuild_base
@@ -61,6 +62,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
 TRUSTS_MEMBERSHIP = "The proof trusts the model of membership change, and the rules that relate the spec's steps to it."
+TRUSTS_SORTING = "The proof trusts the rule that the runs whose steps are sorted by term reach every state."
 ERRATA = (
     "{author} may have proved a false claim about this spec; see the errata in "
     "the manual, and run `oneleader check` and `oneleader prove` again"
@@ -202,7 +204,9 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
                     base = rebuild_base(specs.original, read_rewriting(claimed, specs.original))
                     setting = group.setting(specs.with_invariant, size.size)
                     is_main = size.size == (ANY if ANY in group.claims.proved else group.claims.proved[0])
-                    skips = check_size_encoding(setting, base, specs.with_invariant, is_main=is_main)
+                    skips = check_size_encoding(
+                        setting, base, specs.with_invariant, group.claims.invariant, is_main=is_main
+                    )
                     checked[-1] = replace(checked[-1], skips=frozenset(skips))
                 notify(checked[-1])
         has_recovery = claimed.manifest.recovery or any(path.startswith(RECOVERY) for path in claimed.manifest.files)
@@ -234,7 +238,10 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
             GuaranteeResult(entry.name, "", entry.largest_size, basis=entry.basis)
             for entry in claimed.manifest.guarantees
         ),
-        trusted=(TRUSTS_MEMBERSHIP,) if _uses_membership_model(claimed, specs.original) else (),
+        trusted=(
+            *([TRUSTS_MEMBERSHIP] if _uses_membership_model(claimed, specs.original) else []),
+            *([TRUSTS_SORTING] if any(has_order_entry(group.claims.invariant) for group in claimed.groups) else []),
+        ),
         is_for_other_spec=len(wrong) == 1 and specs.original is not None and not is_about(specs.original, spec),
         covers_partitions=specs.original is not None and _covers_partitions(claimed, specs.original),
         spec=specs.original,

@@ -9,6 +9,7 @@ from oneleader.modelcheck.proof.trusted.certificate.layout import (
     COUNTERS,
     REDUCED,
 )
+from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import ENTRY_PREFIX, RULE_TEXT, is_order_entry
 from oneleader.modelcheck.proof.trusted.recovery.claims import DISCLAIMER, describe_recovery
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import SOME_STATE, describe_claim, list_assumptions
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
@@ -106,7 +107,8 @@ def _list_proved_sizes(part: dict[str, Any]) -> list[str]:
 
 def _render_group(part: dict[str, Any], heading: str) -> list[str]:
     """Render the properties, the invariant and the obligations of one group."""
-    clauses = ", ".join(f"`{name}`" for name in part["invariant"] if name != MEMBERSHIP_THEOREM)
+    orders = list(filter(is_order_entry, part["invariant"]))
+    clauses = ", ".join(f"`{name}`" for name in part["invariant"] if name not in (MEMBERSHIP_THEOREM, *orders))
     measured = all("seconds" in obligation for size in part["sizes"] for obligation in size["obligations"])
     lines = [
         f"## {heading}",
@@ -117,6 +119,7 @@ def _render_group(part: dict[str, Any], heading: str) -> list[str]:
         "",
         *([f"The inductive invariant is in `proof.elect`. Its clauses are {clauses}."] if clauses else []),
         *([f"In addition, {THEOREM_TEXT}."] if MEMBERSHIP_THEOREM in part["invariant"] else []),
+        *(f"For these clauses, {RULE_TEXT}. The order is `{entry.removeprefix(ENTRY_PREFIX)}`." for entry in orders),
         "The encoding's well-formedness conditions (types, queue positions) are proved as part of the invariant.",
         "",
         "## Obligations",

@@ -351,7 +351,7 @@ def _iter_well_formedness_claims(setting: Setting) -> Iterator[StatePredicate]:
 
             def of_variable(view: View, kind: str = kind.name, name: str = name, type_: Type = variable.type) -> Term:
                 return setting.every(
-                    kind, lambda p: _encode_well_formed(setting, read_variable(setting, view, name, type_, (p,)), type_)
+                    kind, lambda p: encode_well_formed(setting, read_variable(setting, view, name, type_, (p,)), type_)
                 )
 
             yield StatePredicate(
@@ -492,12 +492,12 @@ def _encode_in_range(setting: Setting, value: Term, low: int, high: int | None) 
     return above if high is None else conjunction((above, at_most(value, number(high, value.sort))))
 
 
-def _encode_well_formed(setting: Setting, value: Symbolic, type_: Type) -> Term:
+def encode_well_formed(setting: Setting, value: Symbolic, type_: Type) -> Term:
     match type_, value:
         case OptionType(ProcessType()), Members():
             return at_most_one(setting, value)
         case MapType(key, inner), Entries(_, at):
-            return setting.every(key.kind, lambda p: _encode_well_formed(setting, at(p), inner))
+            return setting.every(key.kind, lambda p: encode_well_formed(setting, at(p), inner))
         case _ if find_numeric_type(type_):
             return encode_in_range(setting, value, type_)
         case _:
@@ -512,7 +512,7 @@ def _encode_message_types(setting: Setting, view: View, name: str) -> Term:
     )
 
     def well_formed(_: tuple[Term, ...], scope: Scope) -> Term:
-        return conjunction(_encode_well_formed(setting, scope.locals[p.identity], p.type) for p in parameters)
+        return conjunction(encode_well_formed(setting, scope.locals[p.identity], p.type) for p in parameters)
 
     empty = Scope(setting, view, None, {})
     return setting.every(

@@ -94,6 +94,8 @@ class Obligation:
     functions: tuple[tuple[str, tuple[str, ...], str], ...] = ()
     trivial: tuple[Goal, ...] = ()
     """The goals that need no solver, because they are literally `true`."""
+    number: int = 0
+    """The position of `unit` among the steps of the setting, counted from 1, if `build_obligations` has made this."""
 
     def set_trivial_aside(self) -> Obligation:
         trivial = tuple(goal for goal in self.goals if goal.formula is logic.TRUE)
@@ -205,7 +207,7 @@ def _iter_obligations(setting: Setting, invariant: Invariant) -> Iterator[Obliga
         goals = (*((no_failure,) if no_failure.formula is not logic.TRUE else ()), *affected)
         title = f"the invariant is preserved by: {unit.name}"
         if goals:
-            yield Obligation(f"step-{number:02}", title, hypotheses, unit, goals)
+            yield Obligation(f"step-{number:02}", title, hypotheses, unit, goals, number=number)
     for claim in list_state_goals(setting):
         if any(claim.name == clause.name for clause in invariant.clauses):
             continue
@@ -223,7 +225,9 @@ def _iter_obligations(setting: Setting, invariant: Invariant) -> Iterator[Obliga
             formula = logic.disjunction((step_claim.holds(before, after), same))
             title = f"{step_claim.name} holds for: {unit.name}"
             goal = Goal(step_claim.name, step_claim.text, formula)
-            yield Obligation(f"step-property-{step_claim.name}-{number:02}", title, hypotheses, unit, (goal,))
+            yield Obligation(
+                f"step-property-{step_claim.name}-{number:02}", title, hypotheses, unit, (goal,), number=number
+            )
 
 
 def _reject_reserved_names(setting: Setting) -> None:

@@ -138,6 +138,8 @@ class Setting:
     """
     founders: int | frozenset[int] | None = None
     """The initial members of `model`, from whose initial state `bmc` starts. A proof covers every set of them."""
+    fixes_actor: bool = False
+    """Whether the obligations of a safety proof use the `symmetry` of the processes."""
 
     def __getstate__(self) -> dict[str, object]:
         """Omit the cached properties, because formulas are not valid in another process."""

@@ -6,6 +6,7 @@ from dataclasses import fields
 
 from oneleader.modelcheck.base.store.serialization import digest
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import parse_order
 from oneleader.modelcheck.proof.trusted.encoding_check.skips import Skip, compare_once
 from oneleader.spec.traversal import renumber_locals
 
@@ -31,6 +32,17 @@ def check_encoding(setting: Setting, repeats: int = BRIEF) -> set[Skip]:
         return compare_with_reference(setting, repeats)
 
     return compare_once(f"encoding {identify_setting(setting)} {repeats}", compare)
+
+
+def check_sorted_steps(setting: Setting, entry: str) -> set[Skip]:
+    """Do the same for the steps of the runs that an entry of an invariant sorts. Raises like `check_encoding`."""
+
+    def compare() -> set[Skip]:
+        from oneleader.modelcheck.proof.trusted.encoding_check.compare import compare_sorted_steps
+
+        return compare_sorted_steps(setting, parse_order(entry))
+
+    return compare_once(f"encoding {identify_setting(setting)} {entry}", compare)
 
 
 def identify_setting(setting: Setting) -> str:

@@ -11,12 +11,14 @@ from random import Random
 
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
+from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import Order
 from oneleader.modelcheck.proof.trusted.encoding_check import claims, counting, random_states
 from oneleader.modelcheck.proof.trusted.encoding_check.guided_states import GuidedState, iter_guided_states
 from oneleader.modelcheck.proof.trusted.encoding_check.interpretation import Interpretation
 from oneleader.modelcheck.proof.trusted.encoding_check.random_states import Selection, list_packets, perturb
 from oneleader.modelcheck.proof.trusted.encoding_check.scripts import Scripts
 from oneleader.modelcheck.proof.trusted.encoding_check.skips import Skip
+from oneleader.modelcheck.proof.trusted.encoding_check.sorted_steps import SortedSteps
 from oneleader.modelcheck.proof.trusted.encoding_check.steps import compare_initial_state, compare_steps
 from oneleader.modelcheck.semantics.initial_states import (
     Beginning,
@@ -61,6 +63,13 @@ def compare_with_reference(setting: Setting, repeats: int) -> set[Skip]:
             comparison.compare_guided_state(guided)
     for sizes in comparison.list_walk_sizes():
         comparison.compare_random_states(sizes)
+    return comparison.skips
+
+
+def compare_sorted_steps(setting: Setting, order: Order) -> set[Skip]:
+    """Compare the sorted steps of a setting on a state for each outcome of each condition. Raises like the above."""
+    comparison = _Comparison(setting, 1)
+    comparison.compare_sorted_steps(order)
     return comparison.skips
 
 
@@ -167,6 +176,17 @@ class _Comparison:
         else:
             after = random_states.with_constants(model, guided.after or state, read_given_values(model, state))
             claims.compare_claims(scripts, cluster, [target], state, self._repair(model, after))
+
+    def compare_sorted_steps(self, order: Order) -> None:
+        steps = SortedSteps(self._scripts, order)
+        for guided in iter_guided_states(self._setting, self._repeats, self.rng):
+            cluster = self._get_cluster(guided.sizes)
+            if not isinstance(guided.target, Selection):
+                continue
+            variants = steps.iter_variants(cluster.model, guided.state, guided.target)
+            for state in filter(None, (self._repair(cluster.model, variant) for variant in variants)):
+                with self.allow_skip(guided.sizes, Skip.STEPS):
+                    steps.compare(cluster, state, guided.target)
 
     def compare_random_states(self, sizes: tuple[int, ...]) -> None:
         """Compare the initial states, and then each kind of step under faults, near the states of a random run."""

@@ -20,7 +20,7 @@ from oneleader.modelcheck.proof.trusted.encode.smtlib import Printer, render_num
 from oneleader.modelcheck.proof.trusted.encode.transitions.handler_paths import begin_handler
 from oneleader.modelcheck.proof.trusted.encode.transitions.initial import initial_view
 from oneleader.modelcheck.proof.trusted.encode.transitions.steps import encode_steps
-from oneleader.modelcheck.proof.trusted.encode.transitions.units import POST_STATE_PREFIX, actor_term
+from oneleader.modelcheck.proof.trusted.encode.transitions.units import POST_STATE_PREFIX, Unit, actor_term
 from oneleader.modelcheck.proof.trusted.encode.values import Members
 from oneleader.modelcheck.proof.trusted.encoding_check.evaluation import LITERAL
 from oneleader.modelcheck.proof.trusted.encoding_check.formulas import Formula, Script, read_script
@@ -139,7 +139,10 @@ class Scripts:
     def _read_step(self, index: int) -> tuple[Script, Formula]:
         """Return a step, and the condition under which it fails. Raises UnprovableError."""
         unit = self.units[index]
-        return read_script(obligations.render_step(self.setting, self._printer, unit)), self._read(unit.fails)
+        return self.read_unit(unit), self._read(unit.fails)
+
+    def read_unit(self, unit: Unit) -> Script:
+        return read_script(obligations.render_step(self.setting, self._printer, unit))
 
     @cached_property
     def _obligations(self) -> dict[str, Obligation]:

@@ -50,7 +50,7 @@ def compare_initial_state(scripts: Scripts, cluster: Interpretation, model: Mode
     for kind in model.kinds:
         environment[founders_name(kind)] = (founders_among(model.protocol, kind) or frozenset()).__contains__
     fails = evaluate_formula(scripts.initial.assertions[0], environment)
-    encoded = None if fails else _apply_definitions(cluster, scripts.initial, environment, blank, 0)
+    encoded = None if fails else apply_definitions(cluster, scripts.initial, environment, blank, 0)
     if encoded != expected:
         by_reference, by_formulas = (f"at the start, {describe_change(model, blank, s)}" for s in (expected, encoded))
         raise report_difference(cluster, 0, by_reference, by_formulas, blank)
@@ -71,8 +71,8 @@ def compare_steps(
             name = step.name if step.kind in (StepKind.ACTION, StepKind.INPUT) else ""
             line = next((item.span.line for item in model.protocol.handlers if item.point in points), 0)
             expected[Transition(step.kind, step.process, name, step.given, after)] = line
-    taken = list(_iter_encoded_steps(scripts, cluster, state, selection))
-    encoded = {transition: _find_line(scripts.units[index]) for transition, index, _ in taken}
+    taken = list(iter_encoded_steps(scripts, cluster, state, selection))
+    encoded = {transition: find_line(scripts.units[index]) for transition, index, _ in taken}
     for transition, line in (expected | encoded).items():
         if (transition in expected) != (transition in encoded):
             texts = (
@@ -86,7 +86,7 @@ def compare_steps(
     return set(encoded)
 
 
-def _iter_encoded_steps(
+def iter_encoded_steps(
     scripts: Scripts, cluster: Interpretation, state: State, selection: Selection
 ) -> Iterator[tuple[Transition, int, Environment]]:
     """Yield each transition with the index of its unit, and an environment that includes the post-state."""
@@ -102,7 +102,7 @@ def _iter_encoded_steps(
                 if evaluate_formula(fails, solution):
                     yield label, index, solution
                     continue
-                after = _apply_definitions(cluster, script, solution, state, _find_line(unit))
+                after = apply_definitions(cluster, script, solution, state, find_line(unit))
                 # The reference semantics does not count a restart that changes nothing.
                 is_restart = unit.step in (StepKind.RESTART, StepKind.DISK_LOSS)
                 if (after._replace(spent=state.spent) if is_restart else after) != state:
@@ -140,7 +140,7 @@ def _encode_input(cluster: Interpretation, event: OnInput, arguments: tuple[Valu
             yield from cluster.encode_columns(value, parameter.type)
 
 
-def _apply_definitions(
+def apply_definitions(
     cluster: Interpretation, script: Script, environment: Environment, before: State, line: int
 ) -> State:
     """Add the symbols of the post-state to `environment`, and return that state."""
@@ -153,7 +153,7 @@ def _apply_definitions(
         raise report_difference(cluster, line, "a well-formed state", str(problem), before) from None
 
 
-def _find_line(unit: Unit) -> int:
+def find_line(unit: Unit) -> int:
     return 0 if unit.handler is None else unit.handler.span.line
 
 

@@ -78,7 +78,7 @@ def discharge(
         run: The run that provides the solver threads.
         needs: Hints from invariant inference about the clauses that each goal needs.
         known_uses: The hypotheses that sufficed for each goal in an earlier run. They are tried first.
-        earlier: Proofs for a subset of the clauses. Their goals keep their hypotheses, and are not solved again.
+        earlier: Proofs for a prefix of the clauses. Their goals keep their hypotheses, and are not solved again.
         on_solved: Receives the result of each size, so that a caller can keep it if the others are interrupted.
 
     Raises:

@@ -21,6 +21,9 @@ from oneleader.modelcheck.proof.trusted.encode.outlines import Outliner
 from oneleader.modelcheck.proof.trusted.encode.quorums import build_quorum_obligations
 from oneleader.modelcheck.proof.trusted.encode.satisfiable import reject_vacuous
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting, base_view
+from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import has_order_entry
+from oneleader.modelcheck.proof.trusted.encode.sorted_runs.rule import build_sorted_obligations
+from oneleader.modelcheck.proof.trusted.encode.symmetry import fix_actors
 from oneleader.modelcheck.proof.trusted.encode.transitions.steps import encode_steps
 from oneleader.modelcheck.proof.trusted.runtime_models.membership_theorem import (
     MEMBERSHIP_THEOREM,
@@ -94,13 +97,21 @@ class SizeProof:
 
 def build_size_obligations(setting: Setting, clauses: tuple[str, ...]) -> tuple[Obligation, ...]:
     """Build the obligations of one size, except those about quorums. Raises UnprovableError."""
-    quantified = replace(setting, quantified=True)
-    return _build_obligations(quantified, clauses)
+    return build_proof_obligations(replace(setting, quantified=True), clauses)
 
 
-def _build_obligations(setting: Setting, clauses: tuple[str, ...]) -> tuple[Obligation, ...]:
-    obligations = build_obligations(setting, build_invariant(setting, clauses))
-    return tuple(apply_theorem(setting, obligations)) if MEMBERSHIP_THEOREM in clauses else obligations
+def build_proof_obligations(setting: Setting, clauses: tuple[str, ...]) -> tuple[Obligation, ...]:
+    """Build the same with the setting's own form of quantifiers, under the rule that an entry in `clauses` selects."""
+    invariant = build_invariant(setting, clauses)
+    if MEMBERSHIP_THEOREM in clauses:
+        if has_order_entry(clauses):
+            raise UnprovableError("sorted runs together with the theorem about membership change")
+        return tuple(apply_theorem(setting, build_obligations(setting, invariant)))
+    if has_order_entry(clauses):
+        obligations = build_sorted_obligations(setting, invariant, clauses)
+    else:
+        obligations = build_obligations(setting, invariant)
+    return tuple(fix_actors(setting, obligations)) if setting.fixes_actor else obligations
 
 
 def render_obligation_files(
@@ -149,7 +160,7 @@ class SizeProblem:
         """The obligations with small quantifiers expanded, which makes counterexamples easier to find."""
         if self.setting.any_number:
             return {obligation.name: obligation for obligation in self.obligations}
-        return {obligation.name: obligation for obligation in _build_obligations(self.setting, self.clauses)}
+        return {obligation.name: obligation for obligation in build_proof_obligations(self.setting, self.clauses)}
 
     @property
     def has_many_messages(self) -> bool:

@@ -36,6 +36,7 @@ from oneleader.addons.export.lean.names import LeanNames, allocate_names
 from oneleader.addons.export.lean.statements import may_fail
 from oneleader.addons.export.lean.text import Bound, comment, value_name
 from oneleader.addons.export.lean.theorems import ProofHints, emit_main_theorem, emit_theorems
+from oneleader.spec.analysis.latest import calls_latest
 from oneleader.spec.instance import Instance
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE
@@ -62,6 +63,7 @@ def export_lean(instance: Instance, advice: ProofHints | None = None) -> str:
     refuse_assumptions(protocol)
     _refuse_time_and_order(instance)
     _refuse_negative_numbers(protocol)
+    _refuse_sorted_runs(protocol)
     output = HandlerOutput(allocate_names(instance, may_fail(protocol)))
     _define_case_splits(output)
     _translate_definitions(output)
@@ -81,6 +83,13 @@ def export_lean(instance: Instance, advice: ProofHints | None = None) -> str:
         f"end {_format_namespace(output.lean_names)}\n",
     ]
     return "\n".join(parts)
+
+
+def _refuse_sorted_runs(protocol: Protocol) -> None:
+    for claim in protocol.properties:
+        if calls_latest(protocol, claim):
+            reason = "the Lean export has no induction over runs that are sorted by term; use `oneleader recheck`"
+            raise InexpressibleError(protocol.source, "`latest`", reason, claim.span)
 
 
 def _refuse_time_and_order(instance: Instance) -> None:

@@ -30,6 +30,7 @@ from oneleader.modelcheck.proof.trusted.encode.transitions.handler_paths import 
 from oneleader.modelcheck.proof.trusted.encode.transitions.in_flight import make_in_flight_message
 from oneleader.modelcheck.proof.trusted.encode.transitions.outcomes import build_outcome
 from oneleader.modelcheck.proof.trusted.encode.transitions.units import (
+    Arrival,
     Changes,
     HandlerEffects,
     IntermediateState,
@@ -63,16 +64,19 @@ from oneleader.spec.types import (
 )
 
 
-def encode_steps(setting: Setting, before: View) -> tuple[Unit, ...]:
-    """Encode every kind of step from the state `before`. Raises UnprovableError."""
-    return tuple(_iter_units(IntermediateState(setting, before)))
+def encode_steps(setting: Setting, before: View, *, is_unconditional: bool = False) -> tuple[Unit, ...]:
+    """Encode every kind of step from the state `before`. Raises UnprovableError.
+
+    If delivery `is_unconditional`, any message may arrive at a process that can act, whatever the network holds.
+    """
+    return tuple(_iter_units(IntermediateState(setting, before), is_unconditional))
 
 
-def _iter_units(before: IntermediateState) -> Iterator[Unit]:
+def _iter_units(before: IntermediateState, is_unconditional: bool) -> Iterator[Unit]:
     protocol = before.setting.protocol
     for message in protocol.messages:
         steps = steps_of_messages(before.setting.network)
-        yield from _encode_arrivals(before, message, [step for step in steps if step.arrives])
+        yield from _encode_arrivals(before, message, [step for step in steps if step.arrives], is_unconditional)
         yield from (_encode_loss(before, message, step) for step in steps if not step.arrives)
     for kind in protocol.kinds:
         for timer in kind.timers:
@@ -166,7 +170,9 @@ def _describe_handler(before: IntermediateState, handler: Handler) -> str:
     return " ".join(before.setting.protocol.points[handler.point].label.split())
 
 
-def _encode_arrivals(before: IntermediateState, message: Message, steps: list[MessageStep]) -> Iterator[Unit]:
+def _encode_arrivals(
+    before: IntermediateState, message: Message, steps: list[MessageStep], is_unconditional: bool
+) -> Iterator[Unit]:
     """Yield the units that deliver a message, which may also stay in flight."""
     setting = before.setting
     me = actor_term(message.receiver)
@@ -185,16 +191,17 @@ def _encode_arrivals(before: IntermediateState, message: Message, steps: list[Me
             bindings = {p.identity: value for p, value in zip(handler.event.parameters, carried, strict=True)}
             handlers.append((handler, {**bindings, handler.event.sender.identity: in_flight.sender}))
     constants = (me, in_flight.sender, *in_flight.columns, *in_flight.position)
-    enabled = (
-        in_flight.is_in_flight(before.view),
-        may_receive(before, message, in_flight.sender, me),
-        in_flight.is_first(before),
-    )
+    enabled: tuple[Term, ...] = (is_able(before, message.receiver, me),)
+    if not is_unconditional:
+        is_reachable = may_receive(before, message, in_flight.sender, me)
+        enabled = (in_flight.is_in_flight(before.view), is_reachable, in_flight.is_first(before))
+    arrival = Arrival(message.name, in_flight.sender, in_flight.columns)
     for step in steps:
         taken = {} if step.stays else in_flight.encode_removal(before)
         unhandled = "" if step.stays else f"{message.name} arrives and no handler matches"
         event = _Event(StepKind(step.name), message.receiver, constants, enabled, taken, unhandled)
-        yield from _dispatch_event(before, event, handlers, " (and stays in flight)" if step is DUPLICATION else "")
+        units = _dispatch_event(before, event, handlers, " (and stays in flight)" if step is DUPLICATION else "")
+        yield from (replace(unit, arrival=arrival) for unit in units)
 
 
 def _encode_loss(before: IntermediateState, message: Message, step: MessageStep) -> Unit:

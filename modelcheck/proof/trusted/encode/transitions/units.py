@@ -34,6 +34,15 @@ class SymbolDefinition:
 
 
 @immutable
+class Arrival:
+    """The message that a step delivers. `columns` are the constants for its arguments."""
+
+    message: str
+    sender: Term
+    columns: tuple[Term, ...]
+
+
+@immutable
 class Unit:
     """One kind of step.
 
@@ -51,6 +60,12 @@ class Unit:
     fails: Term
     changes: Mapping[str, SymbolDefinition]
     sent: tuple[SendEffect, ...] = ()
+    arrival: Arrival | None = None
+
+    @property
+    def has_actor(self) -> bool:
+        """Whether one process takes the step, unlike a tick, a partition or the loss of a message."""
+        return self.constants[:1] == (actor_term(self.actor),)
 
     def after(self, before: View) -> View:
         """Return the post-state, with the definitions of the changed symbols inlined."""

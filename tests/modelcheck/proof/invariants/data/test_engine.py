@@ -1,25 +1,21 @@
-"""The native evaluation of conditions on the walker's states agrees with the reference semantics."""
+"""The walks of the circuit reach the situations that the reference semantics reaches, and no others."""
 
-from array import array
+from itertools import combinations, product
 
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.evidence.outcome import Limits
-from oneleader.modelcheck.native.bindings.random_walk import branch_from, compile_walker, walk
-from oneleader.modelcheck.native.states.packing import unpack
-from oneleader.modelcheck.proof.invariants.data.columns import NumberUses
 from oneleader.modelcheck.proof.invariants.data.engine import Engine
-from oneleader.modelcheck.proof.invariants.data.frames import build_data_frames, list_facts
-from oneleader.modelcheck.proof.invariants.data.messages import DataFlow
-from oneleader.modelcheck.proof.invariants.data.packed_states import Packing
-from oneleader.modelcheck.proof.invariants.data.schema import Schema
+from oneleader.modelcheck.proof.invariants.data.order import keep_all_messages
+from oneleader.modelcheck.proof.invariants.data.samples import Samples
+from oneleader.modelcheck.proof.invariants.data.world.cluster import Cluster
+from oneleader.modelcheck.proof.invariants.data.world.state import Shapes
+from oneleader.modelcheck.proof.search.attempts import make_setting
 from oneleader.modelcheck.proof.search.clause_fitting import parse_clauses
-from oneleader.modelcheck.search.options import Options
-from oneleader.modelcheck.search.questions import plan_models
+from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
+from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
 
 pytestmark = pytest.mark.slow
 
@@ -30,25 +26,21 @@ process node:
     role: follower | leader = follower
     votes: set of node = {}
     boss: node? = none
-    level: int 2..4 = 2
+    level: int 2..3 = 2
     last: nat? = none
     seen: map from node to nat = 0
     timer pulse: 1 s
-message request(term: nat, level: int 2..4)
+message request(term: nat, level: int 2..3)
 message vote(term: nat, for_whom: node?)
 network: loss, duplication, reordering
-action stand:
+action stand if term < 1:
     term := term + 1
-    role := follower
-    votes := {}
     broadcast request(term, level)
     reset pulse
-action rise if level < 4: level := level + 1
+action rise if level < 3: level := level + 1
 on timeout pulse: last := term
 on request(t, theirs) from sender if t > term:
     term := t
-    role := follower
-    votes := {}
     level := max(level, theirs)
     send vote(t, boss) to sender
     boss := sender
@@ -57,38 +49,40 @@ on vote(t, _other) from voter if t == term:
     votes := votes + {voter}
     if quorum(votes + {self}): role := leader
 leader if role == leader with token term
-check small: 3 nodes, term <= 2
 """
 CONDITIONS = (
     "exists n led with t: t == n.term and n.armed(pulse)",
-    "forall n, m in node: m in n.votes implies n.seen[m] + 1 > m.term",
-    "exists n in node: n.last == 1 and n.boss != none and n.level * 2 - 1 >= 5",
-    "quorum({n in node if exists vote(t, other) from a to b: a == n and other in {none, b}})",
-    "forall request(t, x) from a to b: min(x, 3) == (if t > 1 then b.level else 2)",
-    "exists n in node: size(node - n.votes & node) == 2 and (forall m in n.votes: m.boss == n)",
+    "forall n, m in node: m in n.votes implies n.seen[m] > m.term",
+    "exists n in node: n.last == 1 and n.level * 2 - 1 >= 5",
+    "size({n in node if exists vote(t, other) from a to b: a == n and other in {none, b}}) == 1",
+    "forall request(t, x) from a to b: min(x, 3) == (if t > 1 then 2 else b.level)",
+    "exists n in node: size(node - n.votes & node) == 1 and (forall m in n.votes: m.boss == n)",
 )
 
 
-def test_conditions_agree_with_the_reference_semantics():
+def list_reachable(model):
+    seen = {take_initial_step(model).state}
+    waiting = list(seen)
+    while waiting:
+        fresh = {item.state for item in list_successors(model, waiting.pop())} - seen
+        seen |= fresh
+        waiting += fresh
+    return seen
+
+
+def test_pairs_of_conditions_agree_with_the_reference_semantics():
     protocol = api.parse(SPEC)
     clauses = parse_clauses(protocol, "".join(f"invariant c{at}: {text}\n" for at, text in enumerate(CONDITIONS)))
-    assert len(clauses) == len(CONDITIONS)
-    flow = DataFlow(protocol, [clause.expression for clause in clauses])
-    schema = Schema(protocol, list_facts(flow, 0))
-    engine = Engine(schema, build_data_frames(flow, NumberUses(flow)), RUN)
-    (model,) = plan_models(protocol, protocol.checks[0], Options(Limits(run=RUN)))
-    explorer, states = compile_walker(model, Reductions(), RUN, is_brief=True), array("Q")
-    layout = explorer.emitted.layout
-    walk(explorer, Limits(1, run=RUN), 1, 64, visited=states)
-    states += branch_from(explorer, states[: 20 * layout.words], 8, 1)
-    plan, outcomes = Packing(schema, layout).plan, set()
-    for offset in range(0, len(states), layout.words):
-        packed = states[offset : offset + layout.words]
-        engine.truncate(0)
-        engine.add_packed(plan, packed, layout.words)
-        scope = build_property_scope(model, unpack(layout, tuple(packed)))
-        for clause in clauses:
-            holds = evaluate(clause.expression, scope)
-            assert engine.holds(engine.compile(clause.expression), 1) == holds, clause.text
-            outcomes.add((clause.name, holds))
-    assert len(outcomes) == 2 * len(clauses)
+    model = make_setting(protocol, 2, resolve_assumptions(protocol)).model
+    scopes = (build_property_scope(model, state) for state in list_reachable(model))
+    truths = {tuple(evaluate(clause.expression, scope) for clause in clauses) for scope in scopes}
+    assert [set(column) for column in zip(*truths, strict=True)] == [{False, True}] * len(CONDITIONS)
+    cluster, engine = Cluster(protocol, 2, keep_all_messages(protocol), Shapes()), Engine(0, RUN)
+    literals = [cluster.before.evaluate(clause.expression, {}) for clause in clauses]
+    samples = Samples(engine, cluster, [], RUN)
+    for _ in range(10):
+        samples.add(samples.walk(samples.initial, rounds=10, snapshots=20))
+    for places, values in product(combinations(range(len(clauses)), 2), product((False, True), repeat=2)):
+        both = cluster.circuit.all(literals[at] ^ (not value) for at, value in zip(places, values, strict=True))
+        is_sampled = bool(samples.find(engine.compile(cluster.circuit, [both])).size)
+        assert is_sampled == any(tuple(row[at] for at in places) == values for row in truths), (places, values)

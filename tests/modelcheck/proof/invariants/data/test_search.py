@@ -1,25 +1,30 @@
 """The search for clauses about data proves a correct election unaided, and nothing about a broken one."""
 
+import json
+import shutil
 from pathlib import Path
 
 import pytest
 
-from oneleader import api
+from oneleader import __version__, api
+from oneleader.addons.export.instance import InexpressibleError
+from oneleader.addons.export.lean_export import build_unbounded_instance, export_theory
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.evidence.outcome import Status
-from oneleader.modelcheck.native.bindings import random_walk
 from oneleader.modelcheck.proof import induction
 from oneleader.modelcheck.proof.data_proofs import prove_data_properties
+from oneleader.modelcheck.proof.explain.write_certificate import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.invariants.data.hypotheses import derive_needs
+from oneleader.modelcheck.proof.invariants.data.learner import Learner
 from oneleader.modelcheck.proof.invariants.data.messages import DataFlow
-from oneleader.modelcheck.proof.invariants.data.source import DataClauses
+from oneleader.modelcheck.proof.invariants.data.order import find_sorting
 from oneleader.modelcheck.proof.search import own_clauses
 from oneleader.modelcheck.proof.search.attempts import Attempts, ProofOptions, make_setting
-from oneleader.modelcheck.proof.search.searches import make_search_settings
+from oneleader.modelcheck.proof.trusted.accounting import safety
 from oneleader.modelcheck.proof.trusted.clauses import format_clauses
-from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import has_order_entry
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
+from oneleader.modelcheck.semantics.properties import FAILURE
 from tests.paths import ROOT
 
 pytestmark = pytest.mark.slow
@@ -28,12 +33,13 @@ RUN = RunContext(jobs=1)
 ACKED = Path(__file__).with_name("acked.elect").read_text(encoding="utf-8")
 MATCHING = Path(__file__).with_name("matching.elect").read_text(encoding="utf-8")
 OWN = "nothing_is_lost"
+EDITS = [(" and position >= lsn", ""), ("if quorum(holders):", "if peer == self:")]
 
 
 @pytest.fixture(scope="module", autouse=True)
 def _lift_budgets():
     with pytest.MonkeyPatch.context() as patch:
-        for name in ("DATA_SEARCH_SECONDS", "DATA_EXTENSION_SECONDS", "DATA_PROOF_SECONDS"):
+        for name in ("DATA_SEARCH_SECONDS", "DATA_PROOF_SECONDS", "LAST_COUNTEREXAMPLE_SECONDS"):
             patch.setattr(budgets, name, 3600.0)
         patch.setattr(own_clauses, "HYPOTHESES_SECONDS", 3600.0)
         yield
@@ -57,28 +63,78 @@ def test_each_size_is_proved_in_turn(proofs):
     assert [OWN in proof.not_decided for proof in proofs] == [True, False]
 
 
-def test_saved_clauses_are_proved_again_with_derived_hypotheses(proofs, monkeypatch):
-    monkeypatch.setattr(own_clauses, "_has_quorums_of_messages", lambda _: True)
+def test_saved_clauses_are_proved_again_with_derived_hypotheses(proofs):
     protocol, lines = api.parse(f"{ACKED}\n{format_clauses(proofs[-1].inferred)}"), []
     options = ProofOptions((4,), search=False, seconds=600.0)
     assert induction.prove(protocol, options, RunContext(jobs=1, report=lines.append)).proved
     assert any("which clauses each goal needs" in line for line in lines)
 
 
-def test_ctrl_c_during_the_first_walks_ends_the_search(monkeypatch):
-    monkeypatch.setattr(random_walk, "run_cancellable", lambda *_: Status.CANCELLED.value)
-    with pytest.raises(KeyboardInterrupt):
-        search(api.parse(ACKED), (3,))
+@pytest.mark.parametrize("edit", EDITS, ids=["stale vote", "no quorum"])
+def test_broken_election_is_not_proved_with_the_clauses_of_its_fix(proofs, edit):
+    protocol = api.parse(f"{ACKED.replace(*edit)}\n{format_clauses(proofs[-1].inferred)}")
+    assert not induction.prove(protocol, ProofOptions((3,), search=False, seconds=600.0), RUN).proved
+
+
+@pytest.fixture(scope="module")
+def certificate(proofs, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("sorted") / "certificate"
+    save_certificate(proofs[0], folder, __version__, RUN, CertificateOptions())
+    return folder
+
+
+def test_certificate_records_the_order_and_is_confirmed(certificate):
+    assert has_order_entry(json.loads((certificate / "manifest.json").read_text())["invariant"])
+    assert api.recheck(certificate, query_seconds=600.0).exit_status == 0
+
+
+@pytest.mark.parametrize("edit", [("clock=node.term", "clock=node.role"), ("stamp=", "reply=")])
+def test_certificate_with_another_order_is_rejected(certificate, edit, tmp_path):
+    manifest = shutil.copytree(certificate, tmp_path / "copy") / "manifest.json"
+    assert edit[0] in manifest.read_text()
+    manifest.write_text(manifest.read_text().replace(*edit))
+    assert api.recheck(manifest.parent, query_seconds=0.1).exit_status == 1
+
+
+def test_accounting_finds_a_runtime_error_that_is_excluded_only_for_sorted_steps(proofs):
+    (size, *_), proof = proofs[0].sizes, proofs[0]
+    sorted_step = next(answer.file for answer in size.answers if answer.file.name.startswith("sorted-step-"))
+    outline = sorted_step.outline._replace(goals={**sorted_step.outline.goals, FAILURE: frozenset()})
+    assert list(safety._find_misplaced_claims({sorted_step.name: sorted_step.outline}, proof.clauses)) == []
+    assert len(list(safety._find_misplaced_claims({sorted_step.name: outline}, proof.clauses))) == 1
+
+
+def test_certificate_of_version_9_is_confirmed(tmp_path):
+    shutil.unpack_archive(Path(__file__).with_name("certificate-9.tar.xz"), tmp_path)
+    result = api.recheck(tmp_path / "certificate", query_seconds=600.0)
+    assert result.exit_status == 0, result.to_text()
+
+
+def test_lean_export_refuses_the_clauses_by_name(certificate):
+    with pytest.raises(InexpressibleError, match="`latest`"):
+        export_theory(build_unbounded_instance(api.load(certificate / "proof.elect"), None))
 
 
 def test_no_hypotheses_are_derived_for_clauses_that_are_not_inductive():
     protocol = api.parse(ACKED)
-    assert derive_needs([make_setting(protocol, 3, resolve_assumptions(protocol))], (OWN,), RUN) is None
+    assert derive_needs(make_setting(protocol, 3, resolve_assumptions(protocol)), [3], (OWN,), RUN) is None
 
 
-@pytest.mark.parametrize(
-    "edit", [(" and position >= lsn", ""), ("if quorum(holders):", "if peer == self:")], ids=["stale vote", "no quorum"]
-)
+def test_stuck_search_shows_one_state_and_what_is_settled(monkeypatch):
+    generalize = Learner.generalize
+
+    def forget_the_data(self, *arguments):
+        clauses = generalize(self, *arguments)
+        return [item for item in clauses if "lsn" not in repr([part.atom.expression for part in item.conditions])]
+
+    monkeypatch.setattr(Learner, "generalize", forget_the_data)
+    (proof,), _ = search(api.parse(ACKED), (3,))
+    step = proof.open_step
+    assert (step.goal, "one_leader_per_token" in step.settled, proof.proved_sizes) == (OWN, True, frozenset())
+    assert 4 <= len(step.lines) <= 10
+
+
+@pytest.mark.parametrize("edit", EDITS, ids=["stale vote", "no quorum"])
 def test_broken_election_is_not_proved(edit):
     assert edit[0] in ACKED
     assert search(api.parse(ACKED.replace(*edit)), (3,))[0] == []
@@ -90,7 +146,7 @@ def test_logs_match_only_if_followers_ignore_old_leaders():
 
 
 def test_length_of_a_log_is_not_a_term():
-    flow = DataFlow(api.parse(MATCHING), ())
+    flow = DataFlow(protocol := api.parse(MATCHING), [message.name for message in protocol.messages])
     assert {("node", "log_1"), ("node", "log_size")} & flow.terms == {("node", "log_1")}
 
 
@@ -101,10 +157,10 @@ def test_missing_compiler_only_skips_the_search(monkeypatch):
 
 
 def test_messages_of_the_pre_vote_are_left_out():
-    flow = DataFlow(api.load(ROOT / "docs/examples/consumer/clean_handover.elect"), ())
-    names = {message.name for message in flow.messages}
+    sorting = find_sorting(api.load(ROOT / "docs/examples/consumer/clean_handover.elect"))
+    names = set(sorting.kept)
     assert names >= {"request_vote", "vote", "take_over"}
-    assert names.isdisjoint(("ask", "yes", "newer"))
+    assert names.isdisjoint(("ask", "yes"))
 
 
 @pytest.mark.exhaustive
@@ -113,23 +169,14 @@ def test_example_is_proved_without_its_clauses(name):
     assert search(api.load(ROOT / f"docs/examples/{name}.elect"), (3, 4, 5))[0][-1].proved
 
 
-LARGE_LITERAL = "action raise_ttl if ttl < 3 and ttl < 60000: ttl := ttl + 1"
-WIDE_MESSAGE = """message wide(a: node?, b: node?, c: node?, d: node?, e: node?, f: node?, g: node?, h: node?)
-action spread if role == leader:
-    owner := self
-    broadcast wide(owner, owner, owner, owner, owner, owner, owner, owner)
-on wide(a, b, c, d, e, f, g, h) from sender if b == c and d == e and f == g and g == h: owner := a
-safety one_owner: forall a, b in node: a.owner == b.owner or a.term != b.term"""
+def test_large_literal_is_no_obstacle():
+    text = ACKED.replace("process node:\n", "process node:\n    ttl: int 1..3 = 1\n")
+    assert search(api.parse(f"{text}\naction raise_ttl if ttl < 3 and ttl < 60000: ttl := ttl + 1\n"), (3,))[0][
+        -1
+    ].proved
 
 
-@pytest.mark.parametrize(
-    ("variable", "addition"),
-    [("ttl: int 1..3 = 1", LARGE_LITERAL), ("owner: node? = none", WIDE_MESSAGE)],
-    ids=["large literal", "wide message"],
-)
-def test_unsupported_spec_is_refused_before_any_search(variable, addition):
-    text = ACKED.replace("process node:\n", f"process node:\n    {variable}\n")
-    protocol = api.parse(f"{text}\n{addition}\n")
-    settings = make_search_settings(protocol, resolve_assumptions(protocol))
-    with pytest.raises(UnprovableError):
-        DataClauses((), settings, RUN)
+def test_unsupported_spec_is_refused_before_any_search():
+    text = ACKED.replace("process node:\n", "process node:\n    ttl: int 500..600? = none\n")
+    found, lines = search(api.parse(f"{text}\naction raise_ttl if ttl == none: ttl := 500\n"), (3,))
+    assert (found, "does not support" in lines[-1]) == ([], True)

@@ -1,0 +1,73 @@
+"""Without sizes, a proof of the fixed ones is a success, and never claims any number of nodes."""
+
+import math
+from pathlib import Path
+
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.proof.search.attempts import ProofOptions
+
+pytestmark = pytest.mark.slow
+
+SMALL_ONLY = """protocol small_only
+process node:
+    flag: bool = false
+action raise_it if size({n in node if n != self}) + 5 > 11: flag := true
+safety never: not flag
+check small: 3 nodes
+"""
+
+
+@pytest.mark.parametrize(("sizes", "status"), [(None, 0), ([3, 4, 5], 0), ([3, 4, 5, "any"], 3)])
+def test_any_number_is_required_only_on_request(sizes, status):
+    result = api.prove(api.parse(SMALL_ONLY), sizes=sizes, search=False, jobs=1)
+    content = result.to_json()
+    assert (result.exit_status, content["not_decided"]) == (status, ["never", "failure"][: 2 * bool(status)])
+    assert [size["size"] for size in content["sizes"] if size["proved"]] == ["3", "4", "5"]
+
+
+def test_violation_at_another_size_is_still_found():
+    text = SMALL_ONLY.replace("> 11", "== 6").replace("3 nodes", "2, 3 nodes")
+    assert api.prove(api.parse(text), search=False, query_seconds=1, jobs=1).exit_status == 1
+
+
+def test_recovery_is_open_unless_it_is_proved_for_every_proved_size():
+    text = """protocol late
+process node:
+    flag: bool = false
+action go if not flag and size(node) < 40: flag := true
+recovers done: exists n in node: n.flag
+check small: 3 nodes
+"""
+    result = api.prove(api.parse(text), search=False, recovery_seconds=600, jobs=1)
+    assert (result.exit_status, result.not_decided) == (0, ["done"])
+
+
+def test_a_fixed_size_stays_required():
+    assert api.prove(api.parse(SMALL_ONLY.replace("> 11", "> 8")), search=False, jobs=1).exit_status != 0
+
+
+@pytest.mark.parametrize(
+    ("sizes", "are_given", "has_limit", "is_brief"),
+    [
+        ((3, None), False, False, True),
+        ((3,), True, False, True),
+        ((3, None), True, False, False),
+        ((3,), True, True, False),
+    ],
+)
+def test_recovery_is_brief_unless_the_user_asks_for_more(sizes, are_given, has_limit, is_brief):
+    options = ProofOptions(sizes).with_optional_work(are_sizes_given=are_given, has_recovery_limit=has_limit)
+    assert options.recovery_cpu_seconds == (budgets.OPTIONAL_RECOVERY_SECONDS if is_brief else math.inf)
+
+
+def test_plain_proof_of_data_runs_beside_the_checks(monkeypatch):
+    for name in ("DATA_SEARCH_SECONDS", "DATA_PROOF_SECONDS"):
+        monkeypatch.setattr(budgets, name, 3600.0)
+    monkeypatch.setattr("oneleader.modelcheck.proof.induction.has_data_property", lambda _: True)
+    monkeypatch.setattr("oneleader.modelcheck.proof.stored_attempt.list_stored_invariants", lambda _: [True])
+    spec = Path(__file__).parent / "invariants/data/acked.elect"
+    result = api.prove(api.load(spec), query_seconds=600, recovery_seconds=0.001, search_seconds=3600, jobs=2)
+    assert (result.exit_status, "latest(" in result.invariant) == (0, True)
