@@ -81,21 +81,25 @@ class Facts:
         ends = map(equality, message.bound, (sender, receiver))
         return conjoin_expressions([*ends, equality(stamp, clock), self.test_latest(clock)])
 
-    def iter_sent_tests(self, sender: ir.Local, receiver: ir.Local) -> Iterator[tuple[str, ir.Expression]]:
+    def iter_sent_tests(
+        self, sender: ir.Local, receiver: ir.Local, token: ir.Local | None = None
+    ) -> Iterator[tuple[str, ir.Expression]]:
         """Yield each message that is addressed to one process, with each condition that a process has sent one.
 
-        A closed message is of the latest term. Any other is of a term that the receiver has stored.
+        A closed message is of the latest term. Any other is of a term that the receiver has stored, or of the `token`.
         """
         for subject in (subject for subject in self.messages if subject.name not in self.broadcasts):
             message = self.get(subject, WITNESS_PLACE)
             if [end.type for end in message.bound[:2]] != [sender.type, receiver.type]:
                 continue
             tests = [self.test_link(message, sender, receiver)] if subject.name in self.sorting.closed else []
+            if tests and token is not None:
+                continue
             if not tests and self.sorting.has_history:
                 ends = list(map(equality, message.bound, (sender, receiver)))
                 pairs = product(
                     self.list_terms(describe_fact(self.flow, message))[:1],
-                    self.list_terms(describe_process(self.flow, receiver)),
+                    self.list_terms(describe_process(self.flow, receiver)) if token is None else [token],
                 )
                 tests = [conjoin_expressions([*ends, equality(*pair)]) for pair in pairs]
             yield from ((subject.name, message.quantified(ir.Quantifier.EXISTS, test)) for test in tests)

@@ -119,6 +119,9 @@ class QuorumAtoms:
             conditions += map(negate_condition, orders)
         if subject.is_process:
             conditions += self._iter_answers(facts.get(subject, 0).bound[0], peer)
+        if subject.form is Form.LED and not facts.sorting.is_sorted:
+            leader, token = facts.get(subject, 0).bound
+            conditions += self._iter_answers(leader, peer, token)
         if subject == Subject(Form.PROCESS, kind):
             flags = (ir.Read(peer, name, type_) for name, type_ in lasting.items() if type_ == BOOL)
             conditions += (test for flag in flags for test in (flag, ir.Not(flag)))
@@ -136,10 +139,10 @@ class QuorumAtoms:
         elif atom is not atom.alternatives[-1]:  # It has at least that value.
             yield negate_condition(atom.expression)
 
-    def _iter_answers(self, owner: ir.Local, voter: ir.Local) -> Iterator[ir.Expression]:
+    def _iter_answers(self, owner: ir.Local, voter: ir.Local, token: ir.Local | None = None) -> Iterator[ir.Expression]:
         """Yield the conditions that the voter has sent a message to a process, which may count itself without one."""
         sends = list(find_nodes(self._facts.protocol.routines, ir.Send))
-        for name, test in self._facts.iter_sent_tests(voter, owner):
+        for name, test in self._facts.iter_sent_tests(voter, owner, token):
             is_sent_to_self = any(send.message == name and isinstance(send.receiver, ir.Self) for send in sends)
             counts_itself = owner.type == voter.type and not is_sent_to_self
             yield ir.Logical(ir.Connective.OR, equality(voter, owner), test) if counts_itself else test

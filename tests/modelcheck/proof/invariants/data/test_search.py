@@ -140,6 +140,12 @@ def test_broken_election_is_not_proved(edit):
     assert search(api.parse(ACKED.replace(*edit)), (3,))[0] == []
 
 
+def test_election_is_also_proved_without_sorting(monkeypatch):
+    monkeypatch.setattr("oneleader.modelcheck.proof.data_proofs.find_sorting", lambda _: None)
+    proof = search(api.parse(ACKED), (3,))[0][-1]
+    assert (proof.proved, has_order_entry(proof.clauses)) == (True, False)
+
+
 def test_logs_match_only_if_followers_ignore_old_leaders():
     assert search(api.parse(MATCHING), (3,))[0][-1].proved
     assert search(api.parse(MATCHING.replace("sender if t == term and", "sender if")), (3,))[0] == []
