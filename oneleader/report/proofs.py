@@ -11,6 +11,7 @@ from dataclasses import replace
 from oneleader.modelcheck.base.words import count
 from oneleader.modelcheck.proof.invariants.common.inferred_clauses import LEARNED_ROLE
 from oneleader.modelcheck.proof.trusted.certificate.manifest import CertificateContents, ClaimedSize, ClaimGroup
+from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import is_order_entry
 from oneleader.modelcheck.proof.trusted.scope import ANY, expand_size
 from oneleader.modelcheck.proof.trusted.statements import extract_claim_names, format_fault_kinds
 from oneleader.report.evidence import ProvedProperties
@@ -77,7 +78,7 @@ def _list_clauses(group: ClaimGroup, whole: Protocol) -> Iterator[Clause]:
     learned = [
         name for name in group.claims.invariant if name in declared and declared[name].description == LEARNED_ROLE
     ]
-    for name in (name for name in group.claims.invariant if name not in learned):
+    for name in (name for name in group.claims.invariant if name not in learned and not is_order_entry(name)):
         claim = declared.get(name)
         yield Clause(
             name=name,
