@@ -8,6 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from oneleader.codegen.python.in_memory import load_modules
+from oneleader.runtime.cluster.admission import Admission
 from oneleader.runtime.cluster.rejoin import bootstrap
 from oneleader.runtime.persistence.database import OFFSET_ROW, connect, read_state
 from oneleader.runtime.testing.cluster import BaseCluster
@@ -89,6 +90,25 @@ def test_configured_number_is_the_floor_even_after_all_nodes_restart(spec):
             change(name)
         cluster.advance(30 if spec == "lock_service" else 0)  # The service waits out the lease of the first holder.
         assert 500 < first <= wait_for_token(cluster, spec) < 600
+
+
+def test_client_without_state_never_passes_on_an_offset(monkeypatch):
+    announcers = set()
+    list_greetings = Admission.list_greetings
+
+    def record(admission):
+        if notes := list_greetings(admission):
+            announcers.add(admission._settings.me.kind)
+        return notes
+
+    monkeypatch.setattr(Admission, "list_greetings", record)
+    with open_cluster("lock_service") as create, create() as cluster:
+        wait_for_token(cluster, "lock_service")
+        for change in (cluster.crash, cluster.restart):
+            change("client2")
+        cluster.advance(5)
+        (offset,) = {node.replica.token_offset for node in list_nodes(cluster)}
+    assert (offset > 0, bool(announcers), "client" in announcers) == (True, True, False)
 
 
 def test_member_of_the_previous_release_keeps_a_cluster_from_getting_an_offset(monkeypatch):
