@@ -16,7 +16,7 @@ import subprocess
 import sys
 import tempfile
 import threading
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from itertools import product
 from pathlib import Path
@@ -100,13 +100,13 @@ def list_changes(before: Answer, after: Answer) -> tuple[list[str], list[str]]:
     return weaker, stronger
 
 
-def main(arguments: Sequence[str]) -> int:
+def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("specs", nargs="*", metavar="SPEC")
     parser.add_argument("--other", type=Path, required=True, metavar="CHECKOUT", help="the checkout to compare with")
     parser.add_argument("--commands", nargs="+", choices=COMMANDS, default=COMMANDS)
     parser.add_argument("--limit", type=float, default=600.0, metavar="SECONDS", help="the wall time of each command")
-    options = parser.parse_args(arguments)
+    options = parser.parse_args()
     pairs: dict[str, list[tuple[Answer, Answer]]] = {command: [] for command in options.commands}
     is_worse = False
     for name, command in product(options.specs or list_specs(), options.commands):
@@ -136,4 +136,4 @@ def main(arguments: Sequence[str]) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    sys.exit(main())

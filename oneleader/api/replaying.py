@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from os import PathLike
 from pathlib import Path
-from typing import Any
+from typing import Any, assert_never
 
 from oneleader.api.errors import InputError, public
 from oneleader.api.results import CHART_COLUMNS, Counterexample, Result
@@ -137,3 +137,5 @@ def _state_outcome(outcome: Regression) -> list[Fact]:
             return [Open("", scope, Method.REPLAY, outcome.reason)]
         case ReplayAnswer.PASSES | ReplayAnswer.NO_VIOLATION:
             return []
+        case _:
+            assert_never(outcome.answer)

@@ -197,7 +197,9 @@ def refute_leads_to(checked, claim, runs):
             if model.protocol.clocks is not None and all(step.kind is not StepKind.TICK for step in taken):
                 continue
             unfair = set()
-            for action in set().union(*(enabled for _, enabled, _ in own.values())) - set(map(action_of, taken)):
+            for action in set().union(*(enabled for _, enabled, _ in own.values())) - {
+                action_of(model, step) for step in taken
+            }:
                 strength = strength_of(model, fairness, action)
                 if strength is Strength.STRONG or (strength and all(action in due for _, _, due in own.values())):
                     unfair |= {state for state in part if action in own[state][1]}

@@ -7,6 +7,8 @@ from oneleader.modelcheck.source_check.compare import compare_with_text
 from oneleader.spec.analysis.latest import calls_latest
 from oneleader.spec.diagnostics import SpecError
 
+pytestmark = pytest.mark.slow
+
 SPEC = """protocol terms
 process node:
     term: nat = 0
@@ -16,7 +18,6 @@ check small: 2 nodes, term <= 2
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("condition", "status"), [("exists n in node: latest(n.term)", 0), ("latest(term)", 1), ("latest(2)", 0)]
 )

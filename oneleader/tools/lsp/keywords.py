@@ -79,7 +79,6 @@ WORDS: Mapping[str, str] = {
     "elapsed": (
         "Ticks since the timer was reset, or -1 if it is not armed. Only allowed in properties of a `timed` spec."
     ),
-    "latest": "True if no process has a higher term than this number. Only allowed in properties.",
     "paused": "True if the process is paused. Only allowed in properties of a `timed` spec.",
     # Types
     "bool": "`true` or `false`.",

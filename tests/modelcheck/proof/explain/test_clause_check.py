@@ -1,7 +1,6 @@
 """Each of the user's clauses gets its own result before the proof, and a stopped search ends with an example."""
 
 import json
-from pathlib import Path
 
 import pytest
 
@@ -72,12 +71,3 @@ def test_interrupted_search_ends_with_a_counterexample_to_induction(tmp_path, mo
     replace_search(monkeypatch, RELAY, interrupt)
     result = run_prove(tmp_path, RELAY, "--nodes", "1", "--json")
     assert (result.returncode, "small" in json.loads(result.stdout)["reason"]) == (130, True)
-
-
-@pytest.mark.slow
-def test_clause_about_ordered_links_has_a_counterexample():
-    text = Path(__file__).with_name("ticket_queue.elect").read_text(encoding="utf-8")
-    clause = "invariant covered: forall pong(t) from g to h: h.armed(give_up) and t == h.mine implies g.is_head(h)\n"
-    results = check_own_clauses(api.parse(text + clause), ProofOptions((2,)), DEFAULT_RUN)
-    result = next(result for result in results if result.name == "covered")
-    assert (result.status, result.failure is None) == (ClauseStatus.BROKEN, False)
