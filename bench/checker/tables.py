@@ -29,7 +29,7 @@ from oneleader.spec.recipe import apply_recipes, list_recipes
 COMMANDS = ("check", "prove", "compare")
 BUG_FOLDERS = ("safety_bugs", "liveness_bugs", "held_out_bugs")
 STRENGTHS = ("not checked", "unknown", "tested", "checked", "proved", "violated")
-"""The marks by how much they tell. A violation that is no longer found is the greatest loss."""
+"""The marks from the weakest to the strongest. The worst regression is to miss a known violation."""
 MAX_SLOWDOWN = 1.1
 
 

@@ -59,7 +59,7 @@ def execute_event(
         if variable.arms is not None and isinstance(flags := begun.values[variable.name], Entries):
             # No handler reads these flags. So an element was reset if it ends up armed although none was, and the
             # other way round.
-            starts = (Entries(flags.key, lambda _, flag=flag: flag) for flag in (FALSE, TRUE))  # type: ignore[misc]
+            starts = Entries(flags.key, lambda _: FALSE), Entries(flags.key, lambda _: TRUE)
             runs = (replace(begun, values={**begun.values, variable.name: start}) for start in starts)
             from_none, from_all = (_execute_handlers(run, event, given).values[variable.name] for run in runs)
             assert isinstance(from_none, Entries) and isinstance(from_all, Entries)

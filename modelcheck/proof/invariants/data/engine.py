@@ -46,15 +46,15 @@ class Engine:
     """
 
     def __init__(self, seed: int, run: RunContext) -> None:
-        self.library = load(build("\n".join(map(read_c_source, SOURCES)), "-O2", run))
+        self.core = load(build("\n".join(map(read_c_source, SOURCES)), "-O2", run))
         for name in SOURCES:
-            declare_functions(self.library, name)
+            declare_functions(self.core, name)
         self.random = np.random.default_rng(seed)
-        self.handle = _require_memory(self.library.lanes_new(seed + 1))
-        weakref.finalize(self, self.library.lanes_free, self.handle)
+        self.handle = _require_memory(self.core.lanes_new(seed + 1))
+        weakref.finalize(self, self.core.lanes_free, self.handle)
 
     def call(self, name: str, *arguments: int | NDArray[Any] | None) -> int:
-        result: int = getattr(self.library, f"lanes_{name}")(self.handle, *map(_pass, arguments))
+        result: int = getattr(self.core, f"lanes_{name}")(self.handle, *map(_pass, arguments))
         return result
 
     def compile(self, circuit: Circuit, literals: Literals) -> Program:
@@ -87,8 +87,8 @@ class ClauseFinder:
     def __init__(self, engine: Engine, frames: Sequence[DataFrame]) -> None:
         self._engine = engine
         self._frames = list(frames)
-        self._handle = _require_memory(engine.library.clauses_new(engine.handle))
-        weakref.finalize(self, engine.library.clauses_free, self._handle)
+        self._handle = _require_memory(engine.core.clauses_new(engine.handle))
+        weakref.finalize(self, engine.core.clauses_free, self._handle)
         self._lent: list[NDArray[Any]] = []
         for frame in frames:
             costs = [
@@ -131,7 +131,7 @@ class ClauseFinder:
         return array
 
     def _call(self, name: str, *arguments: int | NDArray[Any]) -> int:
-        library = self._engine.library
+        library = self._engine.core
         result: int = getattr(library, f"clauses_{name}")(self._handle, *map(_pass, arguments))
         if library.clauses_is_out_of_memory(self._handle):
             raise MemoryError

@@ -53,7 +53,7 @@ class Instances:
                 rows[fact][0] if end is None else rows[fact][0][end : end + 1] for fact, end, _ in frame.members
             )
             pairs = list(zip(frame.members, members, strict=True))
-            # Two types may have equal processes, so they are told apart by identity.
+            # Two types may have equal processes, so the comparison uses identity.
             own = [id(values[0]) for member, values in pairs if member.subject.is_process and member.end is None]
             ends = {id(values[0]) for member, values in pairs if member.end is not None}
             is_repeated = len(set(own) - ends) < len(own) or (len(rows) == 2 and rows[0] == rows[1])

@@ -158,7 +158,7 @@ class Samples:
         values = (value for row in chain(*self._cluster.before.cells.values()) for value in row.values())
         numbers = [bit for value in values if isinstance(value, Number) for bit in value.bits]
         program = self._engine.compile(self._cluster.circuit, [*chain(*view), *numbers])
-        return _Atlas(np.zeros(self._engine.library.lanes_measure_atlas(), np.uint8), program, len(view), len(view[0]))
+        return _Atlas(np.zeros(self._engine.core.lanes_measure_atlas(), np.uint8), program, len(view), len(view[0]))
 
     def _create_initial_block(self) -> Words:
         cluster = self._cluster

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import replace
+from functools import partial
 
 from oneleader.modelcheck.proof.trusted.encode.ballots import BALLOT, owns_ballot
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
@@ -378,7 +379,7 @@ def _iter_well_formedness_claims(setting: Setting) -> Iterator[StatePredicate]:
         yield StatePredicate(
             f"clock_of_{clock.kind}_{clock.timer}",
             f"the clock of a {clock.kind}'s {clock.timer} runs exactly while the timer is armed",
-            lambda view, c=clock: encode_clock_matches_timer(setting, view, c),  # type: ignore[misc]
+            partial(encode_clock_matches_timer, setting, clock=clock),
         )
     yield from _iter_age_claims(setting)
     for message in setting.protocol.messages:

@@ -19,7 +19,7 @@ MOST_NUMBERS = 9
 
 
 class Domain:
-    """The values of a cluster with `size` processes of each type that is no singleton.
+    """The values of a cluster with `size` processes of each type, apart from the singleton types.
 
     Attributes:
         cells: For each process type, the type of each variable, timer and flag.

@@ -71,7 +71,7 @@ class Keys:
         return is_own and len(self._list_clocks((*watched, *(symbol for symbol, _ in reads)))) <= 1
 
     def _list_clocks(self, symbols: Iterable[str]) -> set[Clock]:
-        """Return the clocks of some symbols. A symbol that is no part of the state has none."""
+        """Return the clocks of some symbols. Only the symbols of the state have one."""
         clocks = set()
         for symbol in (symbol for symbol in symbols if symbol in self.setting.symbols):
             if symbol not in self._owners:

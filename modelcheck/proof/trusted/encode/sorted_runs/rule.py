@@ -110,7 +110,7 @@ def _iter_obligations(keys: Keys, invariant: Invariant, sorted_names: frozenset[
             goals = tuple(goal for goal in goals if goal.name not in sortable)
         if goals:
             yield replace(obligation, hypotheses=hypotheses, goals=goals)
-    for claim in local:  # Sorting changes the states in which the other processes stand still (condition 12).
+    for claim in local:  # Sorting changes the states that the other processes have during a step (condition 12).
         goal = Goal(claim.name + STUTTER_SUFFIX, claim.text, claim.holds(before, before))
         title = f"{claim.name} holds for: a process that takes no step"
         yield Obligation(f"{conditions.PREFIX}{goal.name}", title, hypotheses, None, (goal,))
