@@ -158,6 +158,31 @@ def _test_premises(inquiry: Inquiry, run: RunContext) -> Reason:
     return Reason.INCONCLUSIVE
 
 
+def _may_lack_leader_change(inquiry: Inquiry) -> bool:
+    has_held = all(verdict.answer is Answer.HOLDS for verdict in inquiry.verdicts)
+    has_walks = inquiry.agenda is not None and inquiry.agenda.request.walks is not None
+    return has_held and has_walks and inquiry.request.protocol.leader is not None and not inquiry.is_interrupted
+
+
+def _cover_leader_change(inquiry: Inquiry, run: RunContext) -> Reason:
+    from oneleader.modelcheck.search.advice.leader_change import cover_leader_change  # A violation does not need it.
+
+    request, verdicts = inquiry.request, inquiry.verdicts
+    may_raise = request.is_strict and request.walks is not None and request.walks.raises_bounds
+    options = request.options.with_run(run)
+    try:
+        verdicts[-1] = cover_leader_change(
+            verdicts, request.checks, options, may_raise=may_raise, model_seconds=request.model_seconds
+        )
+    except KeyboardInterrupt:
+        inquiry.is_interrupted = True
+        verdicts[-1] = replace(verdicts[-1], answer=Answer.UNKNOWN, reason="interrupted")
+    inquiry.is_interrupted |= verdicts[-1].is_interrupted
+    if verdicts[-1].answer is Answer.VIOLATED:
+        request.listener.on_verdict(verdicts[-1])
+    return Reason.INCONCLUSIVE
+
+
 def _may_raise_bounds(inquiry: Inquiry) -> bool:
     has_held = all(verdict.answer is Answer.HOLDS for verdict in inquiry.verdicts)
     return bool(inquiry.request.beyond_seconds) and has_held and not inquiry.is_interrupted
@@ -217,6 +242,7 @@ WALKS = Plan((Strategy("", _walk),))
 CHECK = Plan(
     (
         Strategy("", partial(_search, schedule=schedules.CHEAPEST_FIRST, needs_coverage=True, is_whole=True)),
+        Strategy("", _cover_leader_change, _may_lack_leader_change),
         Strategy("", _test_premises, lambda inquiry: inquiry.request.walks is not None and not inquiry.is_interrupted),
         Strategy("", _raise_bounds, _may_raise_bounds),
     ),

@@ -65,7 +65,7 @@ def plan_walks(protocol: Protocol, checks: Sequence[Check], scope: WalkScope, op
 
     for rows in _choose_rows(protocol, checks, scope):
         shares = SMALL_SHARES if max(rows[0].sizes[0]) <= SMALL_SIZE else LARGE_SHARES
-        raised = [_raise_bounds(protocol, row, options) for row in rows]
+        raised = [raise_row(protocol, row, options) for row in rows]
         if raised == rows:
             yield from divide(rows, rows, sum(shares))
             continue
@@ -79,7 +79,7 @@ def plan_timely_runs(
 ) -> Iterator[WalkTarget]:
     """Yield the models of the timely runs. Their walks need no compiler, so they can cover more variants."""
     for declared in _choose_rows(protocol, checks, scope):
-        rows = [_raise_bounds(protocol, row, options) for row in declared] if scope.raises_bounds else declared
+        rows = [raise_row(protocol, row, options) for row in declared] if scope.raises_bounds else declared
         variants = (
             item for item in _iter_variants(protocol, rows, declared, options) if list_timely_properties(item[0][0])
         )
@@ -110,11 +110,11 @@ def _limit_founders(row: Row) -> Row:
     return replace(row, founders=None) if isinstance(row.founders, int) and row.founders > max(row.sizes[0]) else row
 
 
-def _raise_bounds(protocol: Protocol, row: Row, options: Options) -> Row:
+def raise_row(protocol: Protocol, row: Row, options: Options, increment: int = HEADROOM) -> Row:
     """Raise every bound, except those of constants, which say what clusters the spec is meant for."""
     constants = {(kind.name, item.name) for kind in protocol.kinds for item in kind.variables if item.given}
     bounds = tuple(
-        bound if (bound.kind, bound.variable) in constants else replace(bound, limit=bound.limit + HEADROOM)
+        bound if (bound.kind, bound.variable) in constants else replace(bound, limit=bound.limit + increment)
         for bound in row.bounds
     )
     configuration = configure(protocol, row, row.sizes[0], options)
@@ -122,7 +122,7 @@ def _raise_bounds(protocol: Protocol, row: Row, options: Options) -> Row:
         return replace(row, bounds=bounds)
     if configuration.timing is not None:  # A full link makes time wait, so a timed run can need every place.
         return replace(row, bounds=bounds, channel=MAX_CHANNEL)
-    return replace(row, bounds=bounds, channel=min((row.channel or DEFAULT_CHANNEL) + HEADROOM, MAX_CHANNEL))
+    return replace(row, bounds=bounds, channel=min((row.channel or DEFAULT_CHANNEL) + increment, MAX_CHANNEL))
 
 
 def _iter_variants(

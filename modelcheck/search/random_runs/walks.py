@@ -235,7 +235,19 @@ def repeat_violation(steps: Sequence[Step], checked: CheckedProperty, model: Mod
 def fit_violation(
     protocol: Protocol, target: WalkTarget, outcome: Outcome, repeat: Callable[[Model], Trace | None]
 ) -> WalkViolation:
-    """Lower the raised bounds for as long as they contain the run, which `repeat` tries in a model."""
+    """Return a violation in the lowest bounds that contain its run, which `repeat` tries in a model."""
+    row, trace = fit_row(protocol, target, repeat)
+    name = "deeper"
+    while any(check.name == name for check in protocol.checks):
+        name += "_still"
+    within = ", ".join(
+        (describe_cluster(protocol, row.sizes[0]), *format_restrictions(protocol, _name_fields(protocol, row)))
+    )
+    return WalkViolation(outcome, trace, name, within)
+
+
+def fit_row(protocol: Protocol, target: WalkTarget, repeat: Callable[[Model], Trace | None]) -> tuple[Row, Trace]:
+    """Lower the raised bounds for as long as they contain a run. Return them, and the run within them."""
 
     def replay(row: Row) -> Trace | None:
         try:
@@ -249,13 +261,7 @@ def fit_violation(
         row = lower
     trace = repeat(target.model) if row == target.row else replay(row)
     assert trace is not None, "the reference semantics has already taken these steps"
-    name = "deeper"
-    while any(check.name == name for check in protocol.checks):
-        name += "_still"
-    within = ", ".join(
-        (describe_cluster(protocol, row.sizes[0]), *format_restrictions(protocol, _name_fields(protocol, row)))
-    )
-    return WalkViolation(outcome, trace, name, within)
+    return row, trace
 
 
 def _name_fields(protocol: Protocol, row: Row) -> Row:

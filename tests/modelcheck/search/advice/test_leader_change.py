@@ -1,0 +1,83 @@
+"""The searches behind a verdict contain a change of leader, or the verdict says why they do not."""
+
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.search.advice import leader_change
+from oneleader.modelcheck.search.models import describe_bounds
+from tests.compiler import needs_compiler
+
+pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled", "default_walks")]
+
+# Each grant takes four epochs, so the random walks, which add two to a bound, see no second leader either.
+SPEC = """protocol grants
+process db:
+    epoch: nat = 0
+process worker:
+    active: bool = false
+    epoch: nat = 0
+    timer poll: 1 s
+message claim() from worker to db
+message granted(epoch: nat) from db to worker
+network: loss
+on start at worker: reset poll
+on timeout poll: broadcast claim()
+on claim() from w:
+    epoch := epoch + 4
+    send granted(epoch) to w
+on granted(e) from d:
+    active := true
+    epoch := e
+leader at worker if active with token epoch
+check small: 2 workers, 1 db, db.epoch <= 4, channel <= 1
+"""
+ALONE = "safety alone: forall a, b in worker: a.active and b.active implies a == b\n"
+
+
+def check(text, **options):
+    result = api.check(api.parse(text), jobs=1, **options)
+    searches = result.findings.explorations
+    bounds = [describe_bounds(search.model).partition(",")[0] for search in searches]
+    return result, bounds, [remark for search in searches for remark in search.remarks]
+
+
+def test_split_brain_beyond_the_first_leader_is_a_violation():
+    result, bounds, _ = check(SPEC + ALONE)
+    assert (result.exit_status, bounds) == (1, ["epoch <= 4", "epoch <= 8"])
+    assert result.counterexample.trace.violation.property == "alone"
+
+
+def test_raised_bounds_are_stated_in_the_same_check():
+    result, bounds, remarks = check(SPEC)
+    assert (result.exit_status, bounds, len(remarks)) == (0, ["epoch <= 4", "epoch <= 8"], 1)
+    assert result.to_json()["answer"] == "holds within bounds"
+
+
+@pytest.mark.parametrize("python_steps", [0, budgets.LEADER_CHANGE_STEPS])
+def test_bounds_with_a_second_leader_stay(monkeypatch, python_steps):
+    monkeypatch.setattr(budgets, "LEADER_CHANGE_STEPS", python_steps)
+    assert check(SPEC.replace("<= 4", "<= 8"))[1:] == (["epoch <= 8"], [])
+
+
+def test_unfinished_search_is_unknown_and_names_the_bound(monkeypatch):
+    search = leader_change._search_safety
+
+    def search_briefly(protocol, row, options, seconds):
+        return search(protocol, row, options.with_limits(max_depth=1), seconds)
+
+    monkeypatch.setattr(leader_change, "_search_safety", search_briefly)
+    result, _, _ = check(SPEC)
+    assert result.exit_status == 3
+    assert "epoch <= 8" in result.reason
+
+
+def test_bounds_that_the_user_has_chosen_only_get_a_remark():
+    result, bounds, (remark,) = check(SPEC + ALONE, within="2 workers, 1 db, db.epoch <= 4, channel <= 1")
+    assert (result.exit_status, bounds) == (0, ["epoch <= 4"])
+    assert "epoch <= 8" in remark
+
+
+def test_election_that_happens_once_is_no_violation():
+    result, bounds, remarks = check(SPEC.replace("from w:", "from w if epoch == 0:") + ALONE)
+    assert (result.exit_status, bounds, remarks) == (0, ["epoch <= 4"], [leader_change.NO_SECOND_LEADER])
