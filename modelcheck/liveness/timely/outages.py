@@ -61,7 +61,7 @@ class Outage:
         self.timeouts: list[tuple[float, Timer]] = []
         self.calm = self.postponements = 0
         self.is_cut_short = False
-        self._began = self._longest_timeout = 0.0
+        self._began = self._longest_timeout = self._shortest_other = 0.0
         self._timers = {timer.event: timer for timer in trials.cluster.timers}
         self._requests: Sequence[str] = trials.cluster.actions
         self._requested = 0
@@ -124,8 +124,11 @@ class Outage:
             return False
 
     def has_outlasted(self, timeouts: float) -> bool:
-        """Return whether the outage is longer than that many of the longest timeout that has occurred."""
-        return 0 < timeouts * self._longest_timeout < self.duration
+        """Return whether the outage is longer than that many of the longest timeout that has taken part in it.
+
+        The other timers count only until one has, because an outage may have no such timeout at all.
+        """
+        return 0 < timeouts * (self._longest_timeout or self._shortest_other) < self.duration
 
     def wait_until(self, milliseconds: float) -> bool:
         """Return whether the goal is reached before the outage is that long."""
@@ -235,6 +238,9 @@ class Outage:
 
     def _note(self, event: int, effect: Effect) -> None:
         if (timer := self._timers.get(event)) is not None:
+            if event not in self.trials.influential_timeouts:
+                self._shortest_other = min(self._shortest_other or math.inf, timer.longest or 1)
+                return
             self._longest_timeout = max(self._longest_timeout, timer.longest, 1)
             if effect.deliveries or effect.local != self.run.locals[timer.process]:
                 self.timeouts.append((self.duration, timer))

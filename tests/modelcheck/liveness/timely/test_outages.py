@@ -5,7 +5,9 @@ from dataclasses import replace
 
 import pytest
 
+from oneleader import api
 from oneleader.modelcheck.liveness.timely import outages
+from oneleader.modelcheck.liveness.timely.influence import find_influential_timers
 from oneleader.modelcheck.liveness.timely.slow_runs import explain_slowest_run
 from oneleader.modelcheck.render.outages import describe_outages, list_slower_goals
 from oneleader.modelcheck.search.outage_figures import count_given_up, summarize_outages
@@ -24,6 +26,7 @@ pytestmark = pytest.mark.slow
 
 BUGS = ROOT / "bench/specs/liveness_bugs"
 ECHO = "message echo()\non echo() from peer: send echo() to peer\n"
+START_IDLE = "on start:\n    reset silence\n    reset idle"
 REPAIRED = """
 protocol repaired
 process node:
@@ -225,3 +228,26 @@ def test_lease_is_stated_if_it_outlasts_the_election(timer, lease):
     results = run_timely(text.replace("on start:\n", "on start:\n    reset patience\n"))
     assert max(lease, 350) < summarize_outages(results)[0].node_failover < 1.1 * max(lease, 400)
     assert any("lease" in line for line in describe_outages(results)) is bool(lease)
+
+
+def test_livelock_with_a_lucky_escape_is_judged_without_a_timer_for_metrics():
+    text = (BUGS / "ordinary_events/unrelated_timer.elect").read_text()
+    text = text.replace("    timer report", "    beats: int 0..1 = 0\n    timer report")
+    text = text.replace("on timeout report:\n", "on timeout report:\n    beats := 0\n")
+    text = text.replace("    role := asking\n", "    role := asking\n    beats := 1 - beats\n")
+    assert any(result.fails_strictly for result in run_timely(text))
+
+
+@pytest.mark.parametrize(
+    ("handler", "timers"),
+    [
+        ("on timeout idle: rests := not rests", {"silence", "beat"}),
+        ("on timeout idle: leads := false", {"silence", "beat", "idle"}),
+        ("on timeout idle: broadcast alive()", {"silence", "beat", "idle"}),
+        ("on timeout idle: rests := true\non timeout beat if rests: stop silence", {"silence", "beat", "idle"}),
+    ],
+)
+def test_timer_is_influential_if_its_effects_can_reach_the_goal(handler, timers):
+    text = SUCCESSION.replace("    timer beat", "    rests: bool = false\n    timer idle: 9 s\n    timer beat")
+    protocol = api.parse(f"{text.replace('on start: reset silence', START_IDLE)}{handler}\n")
+    assert {name for _, name in find_influential_timers(protocol, protocol.properties[0].expression)} == timers
