@@ -16,7 +16,7 @@ from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
 from oneleader.modelcheck.liveness.models.bounded_response_model import build_display_model
 from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state, raise_caps
 from oneleader.modelcheck.liveness.models.survivors import count_max_down
-from oneleader.modelcheck.liveness.reference.recovers import holds
+from oneleader.modelcheck.liveness.reference.recovers import drop_undeliverable, holds
 from oneleader.modelcheck.liveness.results import BoundedResponseResult, Reason, TimelyResult, Trial
 from oneleader.modelcheck.liveness.timely.cluster import Cluster, UndecidedRunError
 from oneleader.modelcheck.liveness.timely.explanation import describe_future, describe_timeouts
@@ -26,7 +26,7 @@ from oneleader.modelcheck.liveness.timely.runs import SEED, Start
 from oneleader.modelcheck.liveness.timely.survey import Sample, Survey, iter_shorter_runs
 from oneleader.modelcheck.liveness.timely.trials import Trials
 from oneleader.modelcheck.liveness.timely.walks import lose_messages, read_state, take_walk
-from oneleader.modelcheck.semantics.model import Model, Step, StepKind, Successor
+from oneleader.modelcheck.semantics.model import Model, State, Step, StepKind, Successor
 from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.semantics.reference import attempt_step
 from oneleader.modelcheck.traces.trace import LastingFaults, Trace, Violation
@@ -152,12 +152,13 @@ def _repeat_late_run(
     outage = Outage.begin(trials, read_state(cluster, before.states[-1]), faults, trial, log)
     if outage is None:
         raise InvalidCounterexampleError("the goal is true when faults stop")
-    outage.wait_until(MAX_OVERRUN * blank.limit)
+    has_ended, unread = outage.wait_until(MAX_OVERRUN * blank.limit), outage.run.unread_count
+    aftermath = () if has_ended else _describe_stall(outage, faults)
     before = lose_messages(before, LastingFaults()) if cluster.may_lose else before
     healing = [Step(StepKind.HEAL)] if before.states[-1].sides else []
     faulty = [*(item.step for item in before.steps), *healing, *log[: outage.calm]]
     # The messages to a crashed process stay queued.
-    shown = build_display_model(model, blank.claim, faults.down, model.channel + outage.run.unread_count)
+    shown = build_display_model(model, blank.claim, faults.down, model.channel + unread)
     (goal,) = shown.protocol.properties
     start = state = get_initial_state(shown)
     taken, calm, ticks = list[Successor](), 0, 0
@@ -166,14 +167,38 @@ def _repeat_late_run(
         if is_calm and holds(shown, goal, goal.expression, state):
             break
         successor = next(iter(attempt_step(shown, state, step)), None)
-        if successor is not None and successor.beyond is not None and ticks * cluster.tick > blank.limit:
+        is_beyond = successor is not None and successor.beyond is not None
+        if (is_beyond or aftermath) and ticks * cluster.tick > blank.limit:
             break
         if successor is not None and successor.state is not None and successor.state != state:
             taken.append(successor)
             state = successor.state
             calm, ticks = calm + (not is_calm), ticks + (is_calm and step.kind is StepKind.TICK)
     trace = Trace(shown, start, tuple(taken), calm=calm)
-    trace = replace(trace, violation=replay_bounded_response(trace, blank.claim))
-    if ticks * cluster.tick <= blank.limit:  # Only time can pass in the last state.
+    trace = _close_cycle(trace) if aftermath else trace
+    trace = replace(trace, violation=replace(replay_bounded_response(trace, blank.claim), aftermath=aftermath))
+    # A run that ends before the deadline ends in a state in which only time can pass.
+    if trace.loop is not None or ticks * cluster.tick <= blank.limit:
         return replace(blank, reason=Reason.NEVER_REACHED, latest=None, trace=trace)
     return replace(blank, reason=Reason.TOO_LATE, latest=ticks * cluster.tick, trace=trace)
+
+
+def _describe_stall(outage: Outage, faults: LastingFaults) -> tuple[str, ...]:
+    """Continue an outage without logging it, and explain it if it does not end."""
+    outage.run.log = None
+    with suppress(UndecidedRunError):
+        if reveals_stall(outage):
+            return tuple(describe_future(outage.trials, outage.run, faults))
+    return ()
+
+
+def _close_cycle(trace: Trace) -> Trace:
+    """End a late run as soon as a tick has led back to an earlier state, if one does."""
+    assert trace.calm is not None
+    positions: dict[State, int] = {}
+    for number, taken in enumerate(trace.steps[trace.calm :], trace.calm + 1):
+        if taken.step.kind is StepKind.TICK and taken.state is not None:
+            state = drop_undeliverable(trace.model, taken.state._replace(led=frozenset()))
+            if (first := positions.setdefault(state, number)) < number:
+                return replace(trace, steps=trace.steps[:number], loop=first)
+    return trace

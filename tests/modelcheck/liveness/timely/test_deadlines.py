@@ -141,3 +141,13 @@ def test_slowest_run_of_a_plain_goal_is_tried_against_a_deadline(deadline, is_mi
     assert [(result.claim.name, result.fails_strictly) for result in missed] == [("soon", True)] * is_missed
     for result in missed:
         assert confirm_stall(result.trace, result.claim, result.trace.violation.lasting).property == "soon"
+
+
+def test_timed_outage_that_never_ends_is_a_cycle_with_its_cause():
+    text = (ROOT / "bench/specs/liveness_bugs/ordinary_events/silent_renewal.elect").read_text()
+    ((model, claim),) = list_questions(api.parse(text))
+    result, _ = find_missed_deadline(model, claim, 30_000, lambda: None)
+    assert (result.reason, result.latest) == (Reason.NEVER_REACHED, None)
+    assert result.trace.loop < len(result.trace) < 100
+    assert any("`active or e > epoch`" in line for line in result.trace.violation.aftermath)
+    assert confirm_violation(result.trace, claim) == result.trace.violation
