@@ -9,6 +9,7 @@ from functools import cached_property
 from statistics import median_low
 
 from oneleader.modelcheck.liveness.results import OutageTimes, TimelyResult
+from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.spec.analysis.renewal import find_heartbeat_timer
 from oneleader.spec.immutable import immutable
@@ -53,9 +54,10 @@ class OutageFigures:
         """The timer for which a slow recovery has waited, or an empty string."""
         return self.times.timer if self.is_slow else ""
 
-    @property
+    @cached_property
     def lapsing_lease(self) -> int | None:
-        return find_lapsing_lease(self.slowest.model.protocol, self.slowest.model.pace)
+        model = (self.first or self.slowest).model
+        return find_lapsing_lease(model.protocol, model.pace, model)
 
     @cached_property
     def node_failovers(self) -> tuple[int, ...]:
@@ -75,10 +77,11 @@ class OutageFigures:
         return median_low(times) if (times := self.node_failovers) else None
 
 
-def find_lapsing_lease(protocol: Protocol, pace: Pace) -> int | None:
+def find_lapsing_lease(protocol: Protocol, pace: Pace, model: Model | None = None) -> int | None:
     """Return the lease of `confirmed by` if, in a stated deployment, it ends before the next heartbeat is answered.
 
     The spec does not model that lease, so it may keep a leader although no generated node could work as one.
+    The interval between heartbeats is measured in the `model`. Without one, each timeout is taken to send a heartbeat.
     """
     leader = protocol.leader
     if leader is None or leader.confirmed_by is None or not (pace.delays or pace.timers):
@@ -88,6 +91,10 @@ def find_lapsing_lease(protocol: Protocol, pace: Pace) -> int | None:
     lease, heartbeat = durations[leader.confirmed_by.timer][0], find_heartbeat_timer(protocol)
     is_separate = heartbeat is not None and heartbeat.name != leader.confirmed_by.timer
     interval = durations[heartbeat.name][0] if heartbeat is not None and is_separate else 0
+    if model is not None:
+        from oneleader.modelcheck.liveness.timely.heartbeats import measure_heartbeat_interval
+
+        interval = measure_heartbeat_interval(model) or interval
     return lease if interval + pace.round_trip >= lease else None
 
 

@@ -106,7 +106,8 @@ def list_lease_terms(evidence: Evidence, median: Statement | None = None) -> Ite
     # On average, a leader dies halfway between two heartbeats.
     elapsed = min(interval, round(terms.lease * 1000)) // 2
     failover = state("lease.failover", failover_ms=round(promise - elapsed, -1), promise_ms=promise)
-    if median is None and (lapsing := find_lapsing_lease(protocol, evidence.pace)) is not None:
+    model = next((result.model for result in evidence.timely), None)
+    if median is None and (lapsing := find_lapsing_lease(protocol, evidence.pace, model)) is not None:
         failover = state("lease.lapses", lease_ms=lapsing, pace=describe_pace(evidence.pace))
     elif median is not None and evidence.pace.cleanup is None:
         failover = state("lease.without_wait", median=median)

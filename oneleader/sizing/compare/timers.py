@@ -53,6 +53,8 @@ def advise_on_timers(comparison: Comparison, request: Request, world: World, run
         return replace(advice, problem="the election timer is ambiguous; name it in `oneleader tune --election-timer`")
     seed, timers = request.assumptions.plan.seed, request.assumptions.timers
     ground, own = build_sweep(protocol, sizes, column.size.model.given, world, roles, seed, timers)
+    if ground.lease is not None and ground.lease.find_interval(own) is None:
+        return replace(advice, problem="the lapses of the lease are unknown, because no idle leader sent heartbeats")
     try:
         with start_workers(protocol, files, run, request.cluster) as work:
             find_failure = partial(_find_failing_goal, request, column, ground, run)
@@ -81,10 +83,13 @@ def _is_network_slow(request: Request, column: Column) -> bool:
     ground, own = build_sweep(
         protocol, sizes, size.model.given, world, roles, assumptions.plan.seed, assumptions.timers
     )
-    if protocol.timed or not own.heartbeat or (ground.lease is not None and sizes[ground.lease.kind] < 2):
+    if protocol.timed or (ground.lease is not None and sizes[ground.lease.kind] < 2):
         return False
     if ground.lease is not None:
-        return ground.start_measurement(own).lapses_per_day > ALLOWED_INTERRUPTIONS_PER_DAY
+        is_unknown = ground.lease.find_interval(own) is None
+        return is_unknown or ground.start_measurement(own).lapses_per_day > ALLOWED_INTERRUPTIONS_PER_DAY
+    if not own.heartbeat:
+        return False
     rate = estimate_lapse_rate(world, size.nodes, own.start, own.heartbeat)
     return rate * SECONDS_PER_DAY > ALLOWED_INTERRUPTIONS_PER_DAY
 

@@ -161,13 +161,13 @@ def estimate_election_rate(windows: Sequence[Windows], confidence: float = CONFI
     Kish's effective sample size.
     """
     weights = [weight for batch in windows for weight in batch.weights]
-    if len(weights) < MIN_SAMPLED_ELECTIONS:
+    if len(weights) < MIN_SAMPLED_ELECTIONS or not (total := sum(weights)):
         return None
     count = sum(batch.count for batch in windows)
-    total, squares = sum(weights), sum(weight**2 for weight in weights)
+    squares = sum((weight / total) ** 2 for weight in weights)  # The square of a tiny weight itself would be zero.
     value = total / sum(batch.seconds for batch in windows) * SECONDS_PER_DAY
-    relative = math.sqrt(max(squares / total**2 - 1 / count, 0.0))
-    effective = total**2 / squares
+    relative = math.sqrt(max(squares - 1 / count, 0.0))
+    effective = 1 / squares
     factor = 1 + 4 / effective
     spread = math.sqrt(math.log1p(relative**2)) * NormalDist().inv_cdf((1 + confidence) / 2) * factor
     return Estimate(value, value * math.exp(-spread), value * math.exp(spread))

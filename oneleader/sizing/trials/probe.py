@@ -6,7 +6,9 @@ from collections.abc import Mapping
 from dataclasses import field, replace
 from random import Random
 
+from oneleader.modelcheck.liveness.timely.heartbeats import measure_heartbeat_interval
 from oneleader.modelcheck.semantics.initial_states import Beginning, make_bare_model
+from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.semantics.properties import is_quorum, quorum_definitions
 from oneleader.sizing.trials.importance_sampling import Windows, sample_windows
 from oneleader.sizing.trials.lapses import estimate_lapse_rate
@@ -22,6 +24,7 @@ from oneleader.sizing.trials.trials import (
     measure_idle_run,
 )
 from oneleader.sizing.trials.world import World
+from oneleader.spec.analysis.founders import assign_founders
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import FaultKind, Protocol
 
@@ -31,6 +34,8 @@ IDLE_RUN_PERIODS = 400
 """The length of a crash-free run in heartbeat periods, or in minimum timeouts if there is no heartbeat."""
 ELECTION_LIMIT_TIMEOUTS = 20
 """The time limit of an election, as a multiple of the longest election timeout."""
+RESOLUTION_SECONDS = 0.002
+"""By how much a measured interval may exceed its timer, because messages take time and the figure is rounded."""
 MAX_LISTED_NODES = 11
 """The largest cluster whose quorums are listed for the rate of lapses. Larger ones are assumed to use majorities."""
 
@@ -39,13 +44,25 @@ MAX_LISTED_NODES = 11
 class LeaseTimer:
     """The timer within which a process of type `kind` must be confirmed, and its shortest duration in the spec.
 
-    `quorums` has the bit set of each quorum, or is None for majorities.
+    Attributes:
+        quorums: The bit set of each quorum, or None for majorities.
+        interval: The seconds between two heartbeats of an idle leader, or None if they could not be measured.
+        beat: The duration of the heartbeat timer in that measurement, if the spec has one.
     """
 
     kind: str
     name: str
     seconds: float
     quorums: frozenset[int] | None = None
+    interval: float | None = None
+    beat: float | None = None
+
+    def find_interval(self, setting: Setting) -> float | None:
+        """Return the seconds between two heartbeats. Without a measurement, each timeout is taken to send one."""
+        if self.beat is None or setting.heartbeat is None:
+            return self.interval
+        is_longer = self.interval is not None and self.interval > self.beat + RESOLUTION_SECONDS
+        return setting.heartbeat * self.interval / self.beat if self.interval and is_longer else setting.heartbeat
 
 
 @immutable
@@ -72,11 +89,11 @@ class SweepParameters:
 
     def start_measurement(self, setting: Setting) -> Measurement:
         """Return a measurement that has the rate of lapses, but no samples yet."""
-        if self.lease is None or setting.heartbeat is None:
+        if self.lease is None or (interval := self.lease.find_interval(setting)) is None:
             return Measurement(setting)
         seconds, _ = self.list_timers(setting).get(self.lease.name, (self.lease.seconds, 0.0))
         nodes = self.sizes[self.lease.kind]
-        rate = estimate_lapse_rate(self.world, nodes, seconds, setting.heartbeat, self.lease.quorums)
+        rate = estimate_lapse_rate(self.world, nodes, seconds, interval, self.lease.quorums)
         return Measurement(setting, lapses_per_day=rate * SECONDS_PER_DAY)
 
 
@@ -92,13 +109,23 @@ def build_sweep(
     """Return the parameters of a sweep, and the setting that the spec has after `timers` have replaced its own."""
     declared = {timer.name: (timer.low / 1000, timer.high / 1000) for kind in protocol.kinds for timer in kind.timers}
     times, leader, lease = {**declared, **timers}, protocol.leader, None
+    beat = None if roles.heartbeat is None else times[roles.heartbeat][1]
     if leader is not None and leader.confirmed_by is not None:
-        quorums = _list_quorums(protocol, leader.kind, sizes, given)
-        lease = LeaseTimer(leader.kind, leader.confirmed_by.timer, times[leader.confirmed_by.timer][0], quorums)
+        name, quorums = leader.confirmed_by.timer, _list_quorums(protocol, leader.kind, sizes, given)
+        interval = _measure_interval(protocol, sizes, given, timers)
+        lease = LeaseTimer(leader.kind, name, times[name][0], quorums, interval, beat)
     restarts = any(fault.kind is FaultKind.RESTART for fault in protocol.faults)
     shortest, longest = times[roles.election]
-    own = Setting(shortest, longest - shortest, None if roles.heartbeat is None else times[roles.heartbeat][1], True)
+    own = Setting(shortest, longest - shortest, beat, True)
     return SweepParameters(sizes, world, roles, restarts, seed, lease=lease, timers=timers), own
+
+
+def _measure_interval(protocol: Protocol, sizes: Mapping[str, int], given: Beginning, timers: Timings) -> float | None:
+    counts = tuple(sizes[kind.name] for kind in protocol.kinds)
+    pace = Pace(timers=tuple((name, round(1000 * low), round(1000 * high)) for name, (low, high) in timers.items()))
+    model = replace(make_bare_model(assign_founders(protocol, counts, None), counts), given=given, pace=pace)
+    milliseconds = measure_heartbeat_interval(model)
+    return None if milliseconds is None else milliseconds / 1000
 
 
 def _list_quorums(protocol: Protocol, kind: str, sizes: Mapping[str, int], given: Beginning) -> frozenset[int] | None:

@@ -154,3 +154,16 @@ def test_rare_overlaps_are_counted():
     world = World(Constant(0.00675), pauses=Pauses(60, Constant(0.3)))
     repeated = 1440 * 0.021875 / 60
     assert 30 < 1 / (86_400 * estimate_lapse_rate(world, 3, 0.47, 0.047) - repeated) < 50
+
+
+@pytest.mark.parametrize(("ticks", "lapses"), [(0, False), (3, True)])
+def test_the_interval_between_heartbeats_is_measured(ticks, lapses):
+    text = edit_production().replace("    timer heartbeat", "    ticks: int 0..3 = 0\n    timer heartbeat")
+    counting = (
+        f"on timeout heartbeat if role == leader and ticks < {ticks}:\n    ticks := ticks + 1\n    reset heartbeat\n"
+    )
+    head = "on timeout heartbeat if role == leader:\n"
+    protocol = api.parse(text.replace(head, f"{counting}{head}    ticks := 0\n"))
+    ground, own = build_sweep(protocol, {"node": 3}, (), World(Constant(0.05)), infer_timer_roles(protocol), 1, {})
+    assert ground.lease.find_interval(own) == pytest.approx(0.06 * (ticks + 1))
+    assert (ground.start_measurement(own).lapses_per_day > 1) == lapses

@@ -88,6 +88,7 @@ def test_observed_elections_override_importance_sampling_estimate() -> None:
 
 def test_too_few_weights_give_no_estimate() -> None:
     assert estimate_election_rate((Windows((1.0,) * 9, 100, 100.0),)) is None
+    assert 0 < estimate_election_rate((Windows((1e-200,) * 50, 50, 100.0),)).value < 1e-190
     alike = estimate_election_rate((Windows((1.0,) * 50, 50, 100.0),))
     assert alike is not None
     assert (alike.low, alike.value, alike.high) == (43_200, 43_200, 43_200)  # each window the same: nothing is open
