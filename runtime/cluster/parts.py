@@ -19,7 +19,6 @@ from oneleader.runtime.protocol.notes import (
     Answer,
     ClusterNote,
     Departures,
-    Offset,
     Query,
     Question,
     Report,
@@ -147,8 +146,6 @@ class ClusterParts:
                 self.ages.handle_note(sender, note)
             case Query() | Report():
                 self.admission.handle_note(sender, note)
-            case Offset(offset):
-                self.admission.learn_offset(offset)
             case Question() | Answer():
                 if self.rejoiner is not None and self.admission.dispute is None:  # Rejoining would end the suspension.
                     self.rejoiner.handle_note(sender, note)

@@ -131,22 +131,18 @@ class Founding(msgspec.Struct, frozen=True, array_like=True):
     floor: int = 0
 
 
-class Offset(msgspec.Struct, frozen=True, array_like=True, tag="token offset"):
-    """The cluster's `Report.offset`, for a node that has not founded it. It precedes the sender's messages."""
-
-    offset: int
-
-
 class Query(msgspec.Struct, frozen=True, array_like=True, tag="bootstrap query"):
     """A request for a `Report`."""
 
     nonce: int
+    keeps_floor: bool = False
+    """False from 0.10.0, which would found most clusters without their floor or their offset."""
 
 
 class Report(msgspec.Struct, frozen=True, array_like=True, tag="bootstrap report"):
     """The reply to a `Query`, which a node also sends unasked once it takes part.
 
-    A state is empty until its node founds the cluster or stores a promise.
+    A state is empty until its node founds the cluster or stores a promise. An empty one's `founding` is a proposal.
     """
 
     echo: int
@@ -159,8 +155,8 @@ class Report(msgspec.Struct, frozen=True, array_like=True, tag="bootstrap report
     floor: int | None = 0
     """The term to which the running cluster has raised its members, or None if the sender does not know it."""
     grants_locks: bool = False
-    offset: int = 0
-    """What the nodes of `founding` add to the spec's tokens. It replaces the floor if the spec has no term to raise."""
+    offset: int | None = None
+    """What the cluster adds to the spec's tokens if there is no term to raise, or None if the sender cannot tell."""
 
 
 class Question(msgspec.Struct, frozen=True, array_like=True, tag="rejoin question"):
@@ -328,7 +324,7 @@ class HealthReport(msgspec.Struct, frozen=True, array_like=True, tag="health rep
 
 
 LeaseNote = Ask | Grant | Release | Extension | Inquiry
-ClusterNote = States | Age | RollbackNote | Query | Report | Offset | Question | Answer | Departures
+ClusterNote = States | Age | RollbackNote | Query | Report | Question | Answer | Departures
 MembershipNote = ChangeRequest | ChangeConfirmation | Probe | AddressBook | FounderAddresses
 LeadershipNote = LeaderNote | FollowerNote | MoveRequest | HandoverNote | RefusalNote
 HealthNote = WithdrawalNote | HealthQuery | HealthReport

@@ -146,6 +146,14 @@ def restore_register():
     return json.loads(subprocess.check_output(command, cwd="restored", env={**os.environ, "PYTHONPATH": str(wheel)}))
 
 
+def run_with_offset():
+    """Leave the state files of a cluster whose tokens have an offset in `offset`, and return its first token."""
+    print(answer("bundle paxos --out .")[0], "paxos")
+    config = Path("production/cluster.toml").read_text(encoding="utf-8").partition("[timers]")[0]
+    with run_new_cluster("paxos", Path("offset"), f"exclusive = false\n{config}"):
+        return {"token": json.loads(told(HTTP_PORTS[wait_for_leader(HTTP_PORTS)], "/status"))["token"]}
+
+
 def compress_large_files():
     for directory in [path for path in Path().glob("certificate*") if path.is_dir()]:
         with tarfile.open(f"{directory}.tar.xz", "w:xz") as archive:
@@ -179,6 +187,7 @@ def record_nodes(checkout):
         print(answer(f"bundle {protocol}.elect --out .")[0], protocol)
     save("served", {protocol: run_cluster(protocol) for protocol in PROTOCOLS})
     remove_member()
+    save("offset", run_with_offset())
     # The wheels and the client each hold a copy of the runtime, which a shared archive stores only once.
     with tarfile.open("programs.tar.xz", "w:xz") as archive:
         add_client(archive, checkout)

@@ -263,3 +263,24 @@ def test_register_keeps_its_value_while_it_upgrades_node_by_node_and_rolls_back(
             tokens.append(int(entry["token"]))
             write(value + 1)
     assert tokens == sorted(tokens) and tokens[-1] < 1000
+
+
+def test_node_of_the_previous_release_cannot_found_a_mixed_cluster_with_small_tokens(current_package, tmp_path):
+    old, new = previous_package("production_register"), current_package("production_register")
+
+    def start_init(package, name):
+        command = [sys.executable, "-m", package[0], "init", f"{name}.toml", "--node", name]
+        return subprocess.Popen(
+            command, cwd=tmp_path, env=make_environment(package[1]), stdout=subprocess.PIPE, stderr=subprocess.STDOUT
+        )
+
+    def list_awaited(name):
+        return (nodes.status(name).get("rejoining") or {}).get("waiting_for")
+
+    with cluster(tmp_path, [old, new, old], PREVIOUS / "production" / "cluster.toml") as nodes:
+        eventually(lambda: list_awaited("node2") == [] and list_awaited("node1") == ["node2"])
+        with start_init(old, "node1") as held:
+            assert b"node2" in held.stdout.readline()
+            with start_init(new, "node2") as successful:
+                assert successful.wait() == 0
+        assert int(eventually(lambda: nodes.status(nodes.leader()).get("token"))) > 10**15

@@ -18,7 +18,7 @@ class InitRefusedError(Exception):
 
 
 class InitFailedError(Exception):
-    """A member was missing for too long, or the node has stopped."""
+    """A member was missing for too long, the node has stopped, or the tokens may be lower than was asked for."""
 
 
 async def found_cluster(node: Node, report: Callable[[str], None], floor: int | None = None) -> str:
@@ -48,6 +48,12 @@ async def found_cluster(node: Node, report: Callable[[str], None], floor: int | 
             await asyncio.sleep(RETRY_SECONDS)
     await node.disk.flush()
     _require_running(node)
+    if floor is not None and floor > admission.token_floor:
+        raise InitFailedError(
+            f"--tokens-above {floor} had no effect, because cluster {cluster} was already bootstrapped, and {me} knows "
+            f"only that its tokens exceed {admission.token_floor}. To raise them, see "
+            '"Start over after too many losses" in the manual'
+        )
     if had_founded or not admission.has_founded:
         waiting = "" if (status := node.describe_rejoining()) is None else f". {status.reason}"
         return f"cluster {cluster} was bootstrapped earlier, so nothing was changed{waiting}"

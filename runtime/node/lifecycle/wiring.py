@@ -215,7 +215,6 @@ class Wiring:
                 | notes.RollbackNote()
                 | notes.Query()
                 | notes.Report()
-                | notes.Offset()
                 | notes.Question()
                 | notes.Answer()
                 | notes.Departures()

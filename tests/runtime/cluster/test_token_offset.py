@@ -1,5 +1,6 @@
 """The tokens of every built-in spec rise after a second `init`, by an offset if the spec has no term to raise."""
 
+import asyncio
 import contextlib
 import itertools
 import time
@@ -10,6 +11,7 @@ from msgspec.structs import replace
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.runtime.cluster.admission import Admission
 from oneleader.runtime.cluster.rejoin import bootstrap
+from oneleader.runtime.hosting.services.founding import InitFailedError, found_cluster
 from oneleader.runtime.persistence.database import OFFSET_ROW, connect, read_state
 from oneleader.runtime.testing.cluster import BaseCluster
 from oneleader.spec.builtin import PROTOCOLS, list_builtin_specs
@@ -121,14 +123,55 @@ def test_member_of_the_previous_release_keeps_a_cluster_from_getting_an_offset(m
         assert all(node.replica.is_suspended for node in list_nodes(cluster))
 
 
+async def start_waiting(hosts, names=NUMBERED[:3], **keys):
+    members = {name: hosts.create_address() for name in names}
+    hosts.config |= {"bootstrap": "command", "exclusive": False, "members": members, **keys}
+    hosts.configure(*names)
+    await hosts.start(*names)
+
+
+@pytest.mark.parametrize("spec", ["paxos", "raft"])
+@pytest.mark.parametrize("floors", [(0, 0, 500), (0, 500, 0), (500, 0, 0)])
+def test_simultaneous_inits_agree_and_succeed_only_if_their_floor_applies(follow, spec, floors):
+    async def procedure(hosts):
+        await start_waiting(hosts, **{"tokens-above": 0})
+        nodes = list(hosts.nodes.values())
+        commands = (found_cluster(node, print, floor) for node, floor in zip(nodes, floors, strict=True))
+        results = await asyncio.gather(*commands, return_exceptions=True)
+        await wait_for(hosts.list_tokens)
+        assert len({(node.replica.token_offset, node.admission._founding.floor) for node in nodes}) == 1
+        for result, floor in zip(results, floors, strict=True):
+            assert isinstance(result, str if hosts.list_tokens()[0] > floor else InitFailedError)
+
+    follow(procedure, spec)
+
+
+@pytest.mark.parametrize("spec", ["paxos", "raft"])
+def test_later_init_fails_if_the_tokens_are_below_its_floor(follow, spec):
+    async def procedure(hosts):
+        await start_waiting(hosts, **{"tokens-above": 0})
+        floors = ("500", "0", "500", "9000")
+        assert [await hosts.run("init", "node2", "--tokens-above", floor) for floor in floors] == [0, 0, 0, 1]
+        await wait_for(hosts.list_tokens)
+        assert 500 < hosts.list_tokens()[0] < 600
+
+    follow(procedure, spec)
+
+
+def test_client_forgets_the_offset_of_a_former_cluster():
+    with open_cluster("lock_service", **{"tokens-above": 0}) as create, create() as cluster:
+        client = next(node for node in list_nodes(cluster) if node.settings.me.kind == "client")
+        client.run(lambda: client.admission._set_offset(10**15))
+        for change in (cluster.crash, cluster.restart):
+            change(str(client.settings.me))
+        cluster.advance(5)
+        assert {node.replica.token_offset for node in list_nodes(cluster)} == {0}
+
+
 @pytest.mark.parametrize(("keys", "formats"), [({}, (4, True)), ({"tokens-above": 0}, (2, False))])
 def test_only_a_state_with_an_offset_has_a_format_that_the_previous_release_refuses(follow, keys, formats):
     async def procedure(hosts):
-        names = NUMBERED[:3]
-        members = {name: hosts.create_address() for name in names}
-        hosts.config |= {"bootstrap": "command", "exclusive": False, "members": members, **keys}
-        hosts.configure(*names)
-        await hosts.start(*names)
+        await start_waiting(hosts, names := NUMBERED[:3], **keys)
         assert await hosts.run("init", "node2") == 0
         await wait_for(hosts.list_tokens)
         await hosts.stop(*names)
