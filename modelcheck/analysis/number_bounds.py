@@ -18,7 +18,7 @@ through `derive_caps`, so it never lacks a call of the checked model.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import lru_cache, partial
@@ -116,22 +116,33 @@ def _infer_bounds(protocol: Protocol, _identity: int, sizes: tuple[int, ...], bo
         own = find_argument_thresholds(protocol, parameter)
         if own is not None and max(own.everywhere, default=0) > MAX_TRIED_THRESHOLD:
             thresholds[place] = own
-    problems: list[Diagnostic] = []
-    while True:
+
+    def infer(places: Iterable[tuple[str, str]]) -> _Ranges:
+        assumed = (_assume_bound(protocol, place) for place in places)
+        return _infer_with_definitions(protocol, sizes, (*bounds, *assumed), thresholds, {})
+
+    stated = {(bound.kind, bound.variable) for bound in bounds}
+    missing: dict[tuple[str, str], Diagnostic] = {}
+    others: tuple[Diagnostic, ...] = ()
+    while not others:
         try:
-            ranges = _infer_with_definitions(protocol, sizes, bounds, thresholds, {})
+            ranges = infer(missing)
         except _MissingBoundsError as error:
             # One missing bound hides those that depend on it, so the analysis goes on as if the check had it.
-            problems += error.diagnostics
-            stated = {(bound.kind, bound.variable) for bound in bounds}
-            if not (places := [place for place in error.places if place not in stated]):
-                break
-            bounds += tuple(_assume_bound(protocol, place) for place in places)
+            if set(error.places) <= {*stated, *missing}:
+                others = error.diagnostics
+            else:
+                missing |= zip(error.places, error.diagnostics, strict=True)
         else:
-            if not problems:
+            if not missing:
                 return _build_caps(ranges)
             break
-    raise SpecError(protocol.source, tuple(sorted(dict.fromkeys(problems), key=lambda problem: problem.span)))
+    for place in reversed(list(missing)):  # A variable that is computed from bounded ones needs no bound of its own.
+        with suppress(SpecError):
+            infer(other for other in missing if other != place)
+            del missing[place]
+    problems = dict.fromkeys((*missing.values(), *others))
+    raise SpecError(protocol.source, tuple(sorted(problems, key=lambda problem: problem.span)))
 
 
 def _assume_bound(protocol: Protocol, place: tuple[str, str]) -> ir.Bound:

@@ -2,6 +2,7 @@
 
 import pytest
 
+from oneleader import api
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.source import Source
@@ -48,3 +49,11 @@ def test_one_error_names_every_missing_bound():
     ]
     bounded, _ = check(Source("several.elect", SEVERAL + ", rank <= 1, checkpoint <= 6, seq <= 1\n"))
     assert compute_caps(bounded, (3,), bounded.checks[0].rows[0].bounds).inputs == {("node", "saved.id"): 7}
+
+
+def test_error_asks_only_for_the_counters_and_not_for_their_copies():
+    protocol = api.load("session_queue")
+    with pytest.raises(SpecError) as refused:
+        compute_caps(protocol, (2, 1), ())
+    lines = (protocol.source.line(item.span.line) for item in refused.value.diagnostics)
+    assert [line.split()[1] for line in lines] == ["request:", "last_ticket:"]

@@ -25,7 +25,7 @@ def test_unbounded_multiplication_is_rejected_quickly() -> None:
     """Its digits double each time, so that nobody may wait for as many rounds as where numbers are added."""
     with pytest.raises(SpecError) as refused:
         model_of(SQUARES, 2)
-    assert [(problem.code, problem.span.line) for problem in refused.value.diagnostics] == [("E0501", 4), ("E0501", 5)]
+    assert [(problem.code, problem.span.line) for problem in refused.value.diagnostics] == [("E0501", 4)]
 
 
 def test_product_of_bounded_variables_is_bounded() -> None:
