@@ -49,8 +49,6 @@ def iter_clock_advice(proof: Proof) -> Iterator[str]:
             f"If safety relies on `{pair.promise.timer}` outlasting `{pair.lease.timer}`, a clause must compare their "
             f"`elapsed` times. For a lease of that kind with all its clauses, run `oneleader prove {WATCHED_LEASE} -v`."
         )
-    elif any(clock.index is not None for clock in clocks.timers):
-        yield "The search does not compare indexed timers. For clauses that do, run `oneleader prove session_queue -v`."
     elif not clocks.pauses:
         yield "No timer is sure to outlast another by a whole tick, so none were compared. Try a shorter `tick`."
     elif any(ir.FaultKind.PAUSE in claim.without for claim in proof.original.properties):
@@ -108,7 +106,8 @@ def _iter_templates(protocol: Protocol, pair: TimerPair, grant: str) -> Iterator
     holders, grantors = f"forall h in {lease.kind}:", f"g in {promise.kind}"
 
     def cover(timer: str, offset: int = 0) -> str:
-        return f"<promised> and g.elapsed({promise.timer}) <= h.elapsed({timer})" + f" + {offset}" * bool(offset)
+        promised = promise.timer if promise.index is None else f"{promise.timer}[h]"
+        return f"<promised> and g.elapsed({promised}) <= h.elapsed({timer})" + f" + {offset}" * bool(offset)
 
     yield f"{lease.timer}_is_armed", [f"{holders} <holding> implies h.armed({lease.timer})"]
     timer = _choose_round_timer(protocol, pair, grant)

@@ -36,7 +36,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import (
     OnMessage,
 )
-from oneleader.spec.types import IntType
+from oneleader.spec.types import IntType, find_numeric_type
 
 Truths = NDArray[np.bool_]
 Payload = tuple[logic.Term, ...]
@@ -285,8 +285,8 @@ def _list_clock_ranges(setting: Setting) -> dict[str, range]:
     """Return all values of each clock, by the names of its symbols before and after a step."""
     clocks = clock_symbols(setting)
     return {
-        f"{prefix}{kind.name}.{variable.name}": range(variable.type.low, variable.type.high + 1)
+        f"{prefix}{kind.name}.{variable.name}": range(count.low, count.high + 1)
         for kind in setting.protocol.kinds
         for variable, prefix in product(kind.variables, ("", POST_STATE_PREFIX))
-        if f"{kind.name}.{variable.name}" in clocks and isinstance(variable.type, IntType)
+        if f"{kind.name}.{variable.name}" in clocks and isinstance(count := find_numeric_type(variable.type), IntType)
     }

@@ -14,7 +14,7 @@ from oneleader.modelcheck.proof.invariants.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.invariants.templates.shapes import Candidate
 from oneleader.spec.protocol import Apply, Expression, IsArmed, LeaderQuantification, Local, Read
 from oneleader.spec.traversal import find_nodes, walk_nodes
-from oneleader.spec.types import ProcessType, kind_of
+from oneleader.spec.types import MapType, ProcessType, kind_of
 
 MAX_NAME_LENGTH = 60
 STOP_WORDS = frozenset(("a", "an", "is", "it", "its", "one", "that", "the"))
@@ -94,6 +94,8 @@ def _iter_names(value: Expression) -> Iterator[str]:
     for part in walk_nodes(value):
         if isinstance(part, Read) and isinstance(part.type, ClockType):
             yield f"{part.type.clock.timer} timer"
+        elif isinstance(part, Read) and isinstance(part.type, MapType) and isinstance(part.type.value, ClockType):
+            yield f"{part.type.value.clock.timer} timer"
         elif isinstance(part, Read | IsArmed):
             yield part.variable if isinstance(part, Read) else f"{part.timer} timer"
 
@@ -121,6 +123,8 @@ def _describe_fact(fact: Fact) -> str:
         case Form.MESSAGE:
             prefix = "current " if fact.is_current_grant else ""
             return f"{prefix}{fact.declared_name} message"
+        case Form.MEMBER if fact.is_session:
+            return f"{kind_of(fact.bound[0].type)}'s {fact.declared_name}"
         case Form.MEMBER:
             return f"{'entry' if fact.is_map else 'member'} of {fact.declared_name}"
         case Form.LED:

@@ -2,7 +2,8 @@
 
 A fact is a process, an in-flight message, a member of a process's set, or a past leader, together with all its values.
 The keys of a map count as members, and have their entry as a further value. A set whose complement must be a
-quorum is treated as a map to flags.
+quorum is treated as a map to flags. If a process has a timer for each peer, a *session* is one fact with all that it
+records about a peer.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ from oneleader.spec import protocol as ir
 from oneleader.spec.analysis.conditions import conjuncts
 from oneleader.spec.immutable import immutable
 from oneleader.spec.lowering.clock_limits import NOT_ARMED
-from oneleader.spec.lowering.clocks import hidden_variables
+from oneleader.spec.lowering.clocks import hidden_variables, list_unwritten_variables
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import substitute_locals, substitute_self, walk_nodes
 from oneleader.spec.typechecking.order import process_in
@@ -90,6 +91,7 @@ class Fact:
         request: For a reply, the request that it is joined with, or the process that waits for it. `columns` then ends
             with the other columns of that fact.
         ties: The pairs of a reply's column and a request's column, by index, that the join requires to be equal.
+        is_session: Whether it is a member with the entries of all maps and sets. `declared_name` is then a timer.
     """
 
     form: Form
@@ -99,6 +101,7 @@ class Fact:
     flags: tuple[tuple[int, ir.Constant], ...] = ()
     request: Fact | None = None
     ties: tuple[tuple[int, int], ...] = ()
+    is_session: bool = False
 
     @cached_property
     def name(self) -> str:
@@ -260,15 +263,26 @@ def comparison_sort(type_: Type) -> str | None:
 @lru_cache(maxsize=16)
 def _list_column_variables(protocol: Protocol, kind: str) -> tuple[tuple[int, str, Type], ...]:
     """Return the index, name and type of each variable of a process that clauses may mention."""
+    variables = _list_visible_variables(protocol, kind)
+    return tuple(
+        (at, name, type_) for at, name, type_ in variables if comparison_sort(type_) or _is_optional_number(type_)
+    )
+
+
+def _list_visible_variables(protocol: Protocol, kind: str) -> Iterator[tuple[int, str, Type]]:
+    """Yield the index, name and type of each variable, except for pauses and the clocks that are not compared."""
     declared = protocol.kind(kind)
     hidden = hidden_variables(declared) if protocol.clocks is not None else ()
     clocks = {clock.variable: ClockType(NOT_ARMED, clock.top, clock) for clock in list_compared_clocks(protocol, kind)}
-    return tuple(
-        (at, variable.name, clocks.get(variable.name, variable.type))
-        for at, variable in enumerate(declared.variables)
-        if variable.name in clocks or variable.name not in hidden
-        if variable.name in clocks or comparison_sort(variable.type) or _is_optional_number(variable.type)
-    )
+    for at, variable in enumerate(declared.variables):
+        if (clock := clocks.get(variable.name)) is not None:
+            yield (
+                at,
+                variable.name,
+                replace(variable.type, value=clock) if isinstance(variable.type, MapType) else clock,
+            )
+        elif variable.name not in hidden:
+            yield at, variable.name, variable.type
 
 
 def _is_optional_number(type_: Type) -> bool:
@@ -311,7 +325,8 @@ def list_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
             )
         )
     for kind in protocol.kinds:
-        for variable in kind.variables:
+        timed = list_unwritten_variables(protocol, kind)
+        for variable in (variable for variable in kind.variables if variable.name not in timed):
             if isinstance(variable.type, SetType):
                 both = bound(("p", variable.type.of), ("q", ProcessType(kind.name)))
                 is_listed = ir.Member(both[0], ir.Read(both[1], variable.name, variable.type))
@@ -321,10 +336,23 @@ def list_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
                 both = bound(("p", variable.type.key), ("q", ProcessType(kind.name)))
                 entry = ir.Entry(ir.Read(both[1], variable.name, variable.type), both[0], variable.type.value)
                 facts.append(Fact(Form.MEMBER, variable.name, both, (*both, *iter_reads(both[1]), entry)))
+        for peer, name in {timer.index: timer.name for timer in kind.timers if timer.index is not None}.items():
+            both = bound(("p", ProcessType(peer)), ("q", ProcessType(kind.name)))
+            columns = (*both, *iter_reads(both[1]), *_iter_entries(protocol, *both))
+            facts.append(Fact(Form.MEMBER, name, both, columns, is_session=True))
     if protocol.leader is not None:
         both = bound(("p", ProcessType(protocol.leader.kind)), ("token", NAT))
         facts.append(Fact(Form.LED, "", both, both))
     return tuple(facts)
+
+
+def _iter_entries(protocol: Protocol, peer: ir.Local, owner: ir.Local) -> Iterator[ir.Entry | ir.Member]:
+    """Yield what the sets and maps of a process say about a peer."""
+    for _, name, type_ in _list_visible_variables(protocol, kind_of(owner.type)):
+        if isinstance(type_, SetType) and type_.of == peer.type:
+            yield ir.Member(peer, ir.Read(owner, name, type_))
+        elif isinstance(type_, MapType) and type_.key == peer.type and comparison_sort(type_.value):
+            yield ir.Entry(ir.Read(owner, name, type_), peer, type_.value)
 
 
 def encode_table_value(value: Value, type_: Type) -> int:
@@ -367,6 +395,13 @@ def _iter_rows(
                 yield [
                     value for variable, value in zip(fact.bound, packet, strict=True) if comparison_sort(variable.type)
                 ]
+        case Form.MEMBER if fact.is_session:
+            peer, owner = fact.bound
+            for number, values in enumerate(sample.values[kind_of(owner.type)]):
+                stored = select_columns(kind_of(owner.type), values)
+                for key in range(len(sample.values[kind_of(peer.type)])):
+                    scope = replace(sample.scope, locals={peer.identity: key, owner.identity: number})
+                    yield key, number, *stored, *(evaluate(entry, scope) for entry in fact.columns[2 + len(stored) :])
         case Form.MEMBER:
             kind = kind_of(fact.bound[1].type)
             at = [variable.name for variable in protocol.kind(kind).variables].index(fact.declared_name)

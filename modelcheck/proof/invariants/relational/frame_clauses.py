@@ -142,7 +142,9 @@ class FrameClauses(ClauseSource):
         self._indirect = {frame for frame in frames if prefers_messages and _relates_collected(frame)}
         # If contenders time a lease themselves, even the simplest clauses rest on those about two unrelated processes.
         is_watched = any(not list_grants(protocol, pair.first) for pair in list_timer_pairs(protocol))
-        self._unjoined = Rank.LONG if is_watched else Rank.FAR
+        # The same goes for sessions, whose order decides who leads.
+        has_sessions = any(fact.is_session for frame in frames for fact in frame.facts)
+        self._unjoined = Rank.LONG if is_watched or has_sessions else Rank.FAR
         if is_watched and list_collected_messages(protocol) and LARGER_SIZE not in self.sizes:
             # With three processes, a quorum without the old leader is everyone else, which allows false shortcuts.
             self.sizes = (*self.sizes, LARGER_SIZE)
@@ -268,7 +270,7 @@ def _relates_collected(frame: Frame) -> bool:
     Such a clause usually follows from one about the message that the process has sent.
     """
     members = (fact for fact in frame.facts if fact.form is Form.MEMBER and not fact.is_current_grant)
-    is_collected = any(not is_ghost(fact.declared_name) for fact in members)
+    is_collected = any(not is_ghost(fact.declared_name) and not fact.is_session for fact in members)
     return is_collected and len(frame.facts) > 1 and all(fact.form is not Form.PROCESS for fact in frame.facts)
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial, reduce
-from itertools import combinations, combinations_with_replacement, count, product
+from itertools import combinations, combinations_with_replacement, count, product, starmap
 
 import numpy as np
 
@@ -234,11 +234,26 @@ def build_frames(protocol: Protocol, *, has_rounds: bool = False) -> tuple[Frame
         if first_fact.form is not Form.MEMBER and (second_fact.form is Form.PROCESS or earlier == later or is_rival):
             joins.append(None)
         frames += [make_frame((first_fact, second_fact), joined) for joined in joins]
+    frames += starmap(make_frame, _iter_session_pairs(first, second))
     if has_rounds or list_request_joins(protocol):
         frames = [_drop_unrelated_numbers(protocol, frame) for frame in frames]
     if sum(literal.plain * len(frame.literals) ** 2 for frame in frames for literal in frame.literals) > MAX_CLAUSES:
         raise UnprovableError("this many variables and message fields")
     return tuple(frame for frame in frames if frame.literals)
+
+
+def _iter_session_pairs(
+    first: Sequence[Fact], second: Sequence[Fact]
+) -> Iterator[tuple[tuple[Fact, Fact], int | None]]:
+    """Yield the further frames of a session: with a reply to its own holder, and with the facts about other holders."""
+    for fact, session in product(first, (fact for fact in second if fact.is_session)):
+        holder = session.bound[0].type
+        is_reply = fact.form is Form.MESSAGE and fact.bound[1].type == holder
+        is_holder = fact.form in (Form.PROCESS, Form.LED) and fact.bound[0].type == holder
+        if is_reply:
+            yield (fact, session), 1
+        if is_reply or is_holder or fact.name == session.name:
+            yield (fact, session), None
 
 
 def _may_release(protocol: Protocol, message: Fact, members: Fact) -> bool:
@@ -282,7 +297,8 @@ def _make_frame(
     constants: dict[ir.Constant, int] = {}
     literals = []
     for at, column in enumerate(columns):
-        is_implied = comparison_sort(column.type) == CLOCK and facts[at >= width].form is not Form.MEMBER  # by `armed`
+        has_flag = facts[at >= width].form is not Form.MEMBER or isinstance(column, ir.Entry)
+        is_implied = comparison_sort(column.type) == CLOCK and has_flag  # by `armed`
         for constant in _list_constants(column, numbers) if at not in fixed and not is_implied else ():
             place = len(columns) + constants.setdefault(constant, len(constants))
             literals += [Literal(at, place, ways, True) for ways in EQUALITY_MASKS]
@@ -292,7 +308,10 @@ def _make_frame(
             isinstance(columns[at], ir.Local | ir.Read | ir.Entry) and at not in fixed for at in (left, right)
         )
         if CLOCK in (comparison_sort(item), comparison_sort(other)):
-            if facts[-1].form is Form.PROCESS:  # It is the grantor.
+            if isinstance(columns[left], ir.Entry) or isinstance(columns[right], ir.Entry):  # Its key is the holder.
+                promise, lease = (left, right) if isinstance(columns[left], ir.Entry) else (right, left)
+                literals += _compare_clocks(columns, promise, lease, timers) if joined is not None else []
+            elif facts[-1].form is Form.PROCESS:  # It is the grantor.
                 literals += _compare_clocks(columns, right, left, timers)
                 literals += _compare_clocks(columns, left, right, timers) if facts[0].form is Form.PROCESS else []
         elif are_stored and comparison_sort(item) == comparison_sort(other) and (left, right) != (joined, width):

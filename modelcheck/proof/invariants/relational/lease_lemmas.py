@@ -95,6 +95,7 @@ class _Succession:
             pair
             for pair in list_timer_pairs(protocol)
             if pair.promise.kind == pair.lease.kind == leader.kind and not list_grants(protocol, pair.first)
+            if pair.promise.index is None
         ]
         """The pairs in which a new leader may wait until the lease of its predecessor has expired."""
 

@@ -2,6 +2,7 @@
 
 A grantor resets a *promise* timer when it replies, and the holder relies on the reply while its *lease* timer runs. The
 promise must outlast the lease, so the clause that a proof needs is `elapsed(promise) <= elapsed(lease) + offset`.
+A promise may be an indexed timer, such as a session, with one element for each holder.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from itertools import permutations
 
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
+from oneleader.spec.lowering.indexed_timers import find_reset_timers
 from oneleader.spec.protocol import Protocol, TimerClock
 from oneleader.spec.traversal import find_nodes, transform_tree, walk_with_callees
 from oneleader.spec.types import IntType
@@ -50,11 +52,10 @@ def list_timer_pairs(protocol: Protocol, *, ignores_pauses: bool = False) -> tup
         return ()
     paused = () if ignores_pauses else [pause.kind for pause in protocol.clocks.pauses]
     clocks = [clock for clock in protocol.clocks.timers if clock.kind not in paused and _is_bounded(protocol, clock)]
-    clocks = [clock for clock in clocks if clock.index is None]
     pairs = [
         pair
         for promise, lease in permutations(clocks, 2)
-        if _is_deadline(protocol, lease)
+        if lease.index is None and promise.index in (None, lease.kind) and _is_deadline(protocol, lease)
         for pair in _iter_stages(protocol, promise, lease, clocks)
     ]
     granted = tuple(pair for pair in pairs if list_grants(protocol, pair.first))
@@ -118,6 +119,8 @@ def list_grants(protocol: Protocol, promise: TimerClock) -> list[ir.Send]:
             is_granting = is_reset or resets(protocol, (*body[:at], *body[at + 1 :]), promise)
             if isinstance(statement, ir.If):
                 yield from (send for arm in statement.arms for send in iter_sends(arm.body, is_granting))
+            elif isinstance(statement, ir.For):
+                yield from iter_sends(statement.body, is_granting)
             elif isinstance(statement, ir.Call):
                 yield from iter_sends(protocol.procedure(statement.procedure).body, is_granting)
             elif is_granting:
@@ -128,7 +131,7 @@ def list_grants(protocol: Protocol, promise: TimerClock) -> list[ir.Send]:
 
 def resets(protocol: Protocol, code: object, clock: TimerClock) -> bool:
     """Return whether some code of the clock's process type, or a procedure that it calls, resets the timer."""
-    return any(isinstance(node, ir.Reset) and node.timer == clock.timer for node in walk_with_callees(protocol, code))
+    return clock.timer in find_reset_timers(protocol, clock.kind, code)
 
 
 def restore_elapsed(expression: ir.Expression) -> ir.Expression:
@@ -137,6 +140,8 @@ def restore_elapsed(expression: ir.Expression) -> ir.Expression:
     def restore(node: object) -> object:
         if isinstance(node, ir.Read) and isinstance(node.type, ClockType):
             return ir.ElapsedTicks(node.process, node.type.clock.timer, node.type)
+        if isinstance(node, ir.Entry) and isinstance(node.map, ir.Read) and isinstance(node.type, ClockType):
+            return ir.ElapsedTicks(node.map.process, node.type.clock.timer, node.type, key=node.key)
         return node
 
     restored: ir.Expression = transform_tree(expression, restore)

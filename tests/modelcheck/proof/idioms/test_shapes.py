@@ -61,6 +61,7 @@ BROKEN = {
     "lease_transfer": ("    transferring := true\n    drop_lease()\n", "    transferring := true\n"),
     "stepped_down": ("    step_down(term)\n", ""),
     "session_lock": (" if s == last_session:", ":"),
+    "leased_keys": ("client to 3 s", "client to 2 s"),
     "observed_lease": ("observed: 6 s", "observed: 4 s"),
     "counted_redlock": (" and stored == v", ""),
     "delayed_lease": ("delay 1 s", "delay 2 s"),
@@ -123,6 +124,20 @@ def test_timers_of_equal_duration_are_not_a_pair():
 def test_clocks_of_a_process_that_may_pause_are_not_compared():
     assert not list_pairs(load("lock_server"))
     assert set(list_pairs(load("lock_server"), FaultKind.PAUSE)) == {("expiry", "asked"), ("expiry", "deadline")}
+
+
+def test_lease_for_each_client_is_proved_without_hints():
+    protocol = load("leased_keys")
+    assert list_pairs(protocol) == {("lease", "patience"): (0, 1), ("lease", "deadline"): (0,)}
+    assert prove_with_first_search(protocol, 2).proved
+
+
+@pytest.mark.exhaustive
+def test_session_queue_is_proved_without_its_stored_invariant():
+    text = api.load("session_queue").source.text.replace("protocol session_queue", "protocol queue")
+    for message in ("ping(", "place(", "your_turn("):  # The stored clauses then do not fit.
+        text = text.replace(message, f"other_{message}")
+    assert prove(api.parse(text), PATIENT).proved
 
 
 @pytest.mark.parametrize(("seconds", "is_paired"), [(12, True), (8, False)])
