@@ -1,9 +1,9 @@
 """Measure the time until `check`, with empty caches, shows the run of a bug.
 
 A liveness bug names its fix in a comment. Both are checked, and the fix must show no run. A bug in
-`held_out_bugs`, or in a folder whose name ends in `outages`, also counts if `check` names a slow recovery, endless
-messages, broken links or a needless election that the fix does not have. A bug with the comment `# Violates:` is a
-safety bug, and counts only by its run.
+`held_out_bugs`, or in a folder whose name ends in `outages` or `events`, also counts if `check` names a slow recovery
+or hand-over, endless messages, broken links or a needless election that the fix does not have. A bug with the comment
+`# Violates:` is a safety bug, and counts only by its run.
 """
 
 import argparse
@@ -28,14 +28,25 @@ OUTAGES = (
     ),
 )
 LATER_OUTAGES = tuple(sorted((LIVENESS_BUGS / "later_outages").glob("*.elect")))
+ORDINARY_EVENTS = tuple(sorted((LIVENESS_BUGS / "ordinary_events").glob("*.elect")))
 HELD_OUT_BUGS = ROOT / "bench/specs/held_out_bugs"
 SYMPTOMS = {
     "waiting for the timer": "slow recovery",
     "answer each other": "endless messages",
     "if links stay broken": "broken links",
+    "better than a crash": "slow hand-over",
 }
 NEEDLESS_ELECTIONS = {
-    "deposed if a follower": "returning follower",
+    "deposed if one message": "lost message",
+    "deposed if the clocks": "clock drift",
+    "deposed if one link": "broken link",
+    "deposed if a follower pauses": "paused follower",
+    "deposed if a follower is cut": "isolated follower",
+    "deposed if a follower loses": "lost disk",
+    "deposed if a follower is down": "returning follower",
+    "deposed if a process of another": "restarted service",
+    "deposed if it has just": "deposed successor",
+    "deposed if it has taken over after": "input",
     "deposed if an old leader": "late messages",
     "deposed if a failover": "slow failover",
 }
@@ -85,7 +96,7 @@ def measure_group(title: str, specs: Sequence[Path], limit_seconds: float) -> bo
     """Print a table for some specs, and return whether they meet the goal."""
     print(f"\n| {title} | Run shown | Wall time | CPU time |\n|---|---|--:|--:|")
     is_outage = all(
-        spec.parent.name.endswith("outages") or spec in OUTAGES or spec.resolve().parent == HELD_OUT_BUGS
+        spec.parent.name.endswith(("outages", "events")) or spec in OUTAGES or spec.resolve().parent == HELD_OUT_BUGS
         for spec in specs
     )
     goal_seconds = OUTAGE_GOAL_SECONDS if is_outage else GOAL_SECONDS
@@ -113,7 +124,7 @@ def main() -> int:
     parser.add_argument("--outages", action="store_true", help="take the bugs that cause outages as its own specs")
     parser.add_argument("--limit", type=float, default=60.0, metavar="SECONDS", help="the wall time for each spec")
     arguments = parser.parse_args()
-    outages = {"Outage": OUTAGES, "Later outage": LATER_OUTAGES}
+    outages = {"Outage": OUTAGES, "Later outage": LATER_OUTAGES, "Ordinary event": ORDINARY_EVENTS}
     own: Mapping[str, Sequence[Path]] = outages if arguments.outages else {"Bug": SPECS}
     groups = {} if arguments.only_folders else dict(own)
     groups |= {str(folder): sorted(folder.glob("*.elect")) for folder in arguments.folders}

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from oneleader.modelcheck.base.words import join_words
-from oneleader.modelcheck.liveness.results import TimelyResult
-from oneleader.modelcheck.render.needless_elections import OCCASIONS, describe_needless_elections
-from oneleader.modelcheck.search.needless_elections import select_deposing, sum_needless_elections
+from oneleader.modelcheck.base.words import count, join_words
+from oneleader.modelcheck.liveness.results import Handover, TimelyResult
+from oneleader.modelcheck.render.needless_elections import describe_needless_elections, describe_occasion
+from oneleader.modelcheck.search.models import describe_sizes
+from oneleader.modelcheck.search.needless_elections import select_deposing, select_handovers, sum_needless_elections
 from oneleader.modelcheck.search.outage_figures import (
     OutageFigures,
     list_broken_links,
@@ -15,8 +16,11 @@ from oneleader.modelcheck.search.outage_figures import (
     summarize_outages,
 )
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
+from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.step_text import describe_broken_links
 
+SAME_TIME = 0.9
+"""The share of a measured time from which another one is not noticeably shorter."""
 LONG_WAIT = 1.25
 """By how much a failover must exceed its election for the lease to be named as the cause."""
 
@@ -56,6 +60,29 @@ def describe_outages(results: Sequence[TimelyResult]) -> Iterator[str]:
                 f"these times are for the spec alone: a generated node cannot keep its lease of {lease:,} ms with such "
                 "round trips; `oneleader compare` recommends longer timers"
             )
+    for model, handover in select_handovers(results):
+        yield from _describe_handover(model, handover)
+
+
+def summarize_handover(handover: Handover) -> str:
+    """Say for how long a call of an input leaves the cluster without a leader."""
+    if handover.typical is None:
+        return f"after `{handover.input}`, nobody takes over in {handover.stuck} of {count(handover.runs, 'run')}"
+    text = f"after `{handover.input}`, typically {format_time(handover.typical)} without a leader"
+    if handover.stuck:
+        text += f", and nobody takes over in {handover.stuck} of {count(handover.runs, 'run')}"
+    if not handover.is_slow or handover.crash is None:
+        return text
+    return (
+        f"{text}, which is {'no' if handover.typical >= SAME_TIME * handover.crash else 'little'} better than a crash"
+    )
+
+
+def _describe_handover(model: Model, handover: Handover) -> Iterator[str]:
+    """Yield the figure of a hand-over, and the steps of a slow one."""
+    evidence = f"tested with {describe_sizes(model)}"
+    yield f"{summarize_handover(handover)} ({evidence})" + (". For example:" if handover.example else "")
+    yield from (f"- {line}" for line in handover.example)
 
 
 def _describe_times(figures: OutageFigures, failover: int | None = None) -> str:
@@ -68,11 +95,13 @@ def _describe_times(figures: OutageFigures, failover: int | None = None) -> str:
 
 
 def list_noteworthy(results: Sequence[TimelyResult]) -> dict[str, str]:
-    """Return the lines that should not wait for the end of a slow check, each under a topic that stays the same."""
+    """Return the paragraphs that should not wait for the end of a slow check, each under a topic that stays."""
     slow = (figures for figures in summarize_outages(results) if figures.is_slow)
     lines = {item.claim.name: f"{item.claim.name} typically takes {_describe_times(item)}" for item in slow}
     deposing = select_deposing(sum_needless_elections(results))
-    lines |= {OCCASIONS[item.count.disturbance]: describe_needless_elections(item) for item in deposing}
+    lines |= {describe_occasion(item.count): "\n".join(describe_needless_elections(item)) for item in deposing}
+    handovers = ((model, handover) for model, handover in select_handovers(results) if handover.is_slow)
+    lines |= {f"`{handover.input}`": "\n".join(_describe_handover(model, handover)) for model, handover in handovers}
     return lines | {line: line for line in (*warn_of_endless_messages(results), *remark_on_broken_links(results))}
 
 

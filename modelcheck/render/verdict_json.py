@@ -10,6 +10,7 @@ from oneleader.modelcheck.evidence.outcome import Outcome
 from oneleader.modelcheck.evidence.table import Table
 from oneleader.modelcheck.liveness.results import (
     BoundedResponseResult,
+    Handover,
     LeadsToResult,
     LivenessResult,
     RecoversResult,
@@ -33,6 +34,7 @@ from oneleader.modelcheck.render.verdict_schema import (
     CoveragePart,
     ExplorationPart,
     FaultAssumed,
+    HandoverPart,
     LeadsTo,
     NeedlessElectionsPart,
     NeverTaken,
@@ -54,7 +56,7 @@ from oneleader.modelcheck.render.verdict_schema import (
 from oneleader.modelcheck.replay.trace_writer import trace_to_json
 from oneleader.modelcheck.search.advice.iterative_bounds import DeepeningResult
 from oneleader.modelcheck.search.models import describe_sizes
-from oneleader.modelcheck.search.needless_elections import NeedlessElections, sum_needless_elections
+from oneleader.modelcheck.search.needless_elections import NeedlessElections, select_handovers, sum_needless_elections
 from oneleader.modelcheck.search.outage_figures import (
     OutageFigures,
     count_given_up,
@@ -123,6 +125,7 @@ def verdict_to_json(
             conditional_stalls=[_convert_stall(stall) for stall in stalls if stall.excuses] or UNSET,
             outages=list(map(_convert_outages, summarize_outages(timely))) or UNSET,
             needless_elections=list(map(_convert_needless_elections, sum_needless_elections(timely))) or UNSET,
+            handovers=[convert_handover(*pair) for pair in select_handovers(timely)] or UNSET,
             given_up_runs=count_given_up(timely) or UNSET,
             endless_messages=list(list_endless_messages(timely)) or UNSET,
             broken_links=list(map(_convert_broken_links, list_broken_links(timely))) or UNSET,
@@ -154,7 +157,14 @@ def _convert_outages(figures: OutageFigures) -> OutagePart:
 def _convert_needless_elections(item: NeedlessElections) -> NeedlessElectionsPart:
     count, sizes = item.count, dict(zip(item.model.kinds, item.model.sizes, strict=True))
     explanation = list(count.example) or UNSET
-    return NeedlessElectionsPart(count.disturbance.value, sizes, count.runs, count.deposed, count.given_up, explanation)
+    figures = count.runs, count.deposed, count.given_up
+    return NeedlessElectionsPart(count.disturbance.value, sizes, *figures, explanation, count.input or UNSET)
+
+
+def convert_handover(model: Model, handover: Handover) -> HandoverPart:
+    sizes, explanation = dict(zip(model.kinds, model.sizes, strict=True)), list(handover.example) or UNSET
+    figures = handover.typical, handover.runs, handover.stuck, handover.crash
+    return HandoverPart(handover.input, sizes, *figures, explanation)
 
 
 def _convert_broken_links(result: TimelyResult) -> BrokenLinksPart:

@@ -69,7 +69,7 @@ class OutageFigures:
             return ()
         from oneleader.modelcheck.liveness.timely.node_failovers import measure_node_failovers
 
-        return measure_node_failovers(self.first.model, leader.kind, leader.confirmed_by.timer)
+        return measure_node_failovers(self.first.model)
 
     @property
     def node_failover(self) -> int | None:

@@ -5,7 +5,7 @@ Each claim states what was proved or checked, for which sizes, under which netwo
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import groupby
 from typing import assert_never
@@ -23,7 +23,7 @@ from oneleader.modelcheck.proof.trusted.recovery.schedule import (
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.render.labels import name_property
 from oneleader.modelcheck.render.outages import format_time, list_slower_goals, select_figures
-from oneleader.modelcheck.search.needless_elections import select_deposing, sum_needless_elections
+from oneleader.modelcheck.search.needless_elections import select_deposing, select_handovers, sum_needless_elections
 from oneleader.modelcheck.search.outage_figures import count_given_up
 from oneleader.modelcheck.search.verdict import (
     Exploration,
@@ -135,6 +135,7 @@ def state_results(evidence: Evidence, version: str) -> tuple[QuotableClaim, ...]
         (ClaimStatus.PROVED, [*(() if proofs else exclusivity), *recovery, *claim_rejoining(evidence)]),
         (ClaimStatus.CHECKED, [] if violations or not (proofs or checks) else list(_describe_deadlines(evidence))),
         (ClaimStatus.UNKNOWN, [] if violations else list(_describe_outages(evidence))),
+        (ClaimStatus.UNKNOWN, [] if violations else list(_describe_handovers(evidence))),
         (ClaimStatus.UNKNOWN, [] if violations else list(_describe_needless_elections(evidence))),
     )
     return tuple(
@@ -333,14 +334,32 @@ def _describe_needless_elections(evidence: Evidence) -> Iterator[Statement]:
         counts = tuple(_describe_count(item.count) for item in group)
         yield state("claim.needless_elections", sizes=describe_sizes(evidence.protocol, [sizes]), counts=counts)
     for item in select_deposing(sum_needless_elections(evidence.timely)):
-        occasion = state(f"disturbance.{item.count.disturbance.value}")
-        steps = " ".join(f"{line[0].upper()}{line[1:]}." for line in item.count.example).removesuffix(".")
-        yield state("claim.needless_election", occasion=occasion, steps=steps)
+        yield state("claim.needless_election", occasion=_name_occasion(item.count), steps=_join(item.count.example))
+
+
+def _describe_handovers(evidence: Evidence) -> Iterator[Statement]:
+    for model, handover in select_handovers(evidence.timely):
+        gap = state("handover.stuck")
+        if handover.typical is not None:
+            gap = state("handover.slow" if handover.is_slow else "handover.typical", time=format_time(handover.typical))
+        if handover.typical is not None and handover.stuck:
+            gap = state("handover.sometimes_stuck", gap=gap)
+        if handover.example:
+            gap = state("handover.example", gap=gap, steps=_join(handover.example))
+        sizes, pace = describe_sizes(evidence.protocol, [model.sizes]), describe_pace(evidence.pace)
+        yield state("claim.handover", sizes=sizes, pace=pace, input=handover.input, gap=gap)
+
+
+def _join(steps: Sequence[str]) -> str:
+    return " ".join(f"{line[0].upper()}{line[1:]}." for line in steps).removesuffix(".")
+
+
+def _name_occasion(count: DisturbanceCount) -> Statement:
+    return state(f"disturbance.{count.disturbance.value}", **({"input": count.input} if count.input else {}))
 
 
 def _describe_count(count: DisturbanceCount) -> Statement:
-    occasion = state(f"disturbance.{count.disturbance.value}")
-    share = state("disturbance.share", occasion=occasion, deposed=count.deposed, runs=count.runs)
+    share = state("disturbance.share", occasion=_name_occasion(count), deposed=count.deposed, runs=count.runs)
     return state("disturbance.given_up", share=share, runs=count.given_up) if count.given_up else share
 
 

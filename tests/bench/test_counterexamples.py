@@ -30,5 +30,5 @@ def test_symptom_counts_unless_the_fix_has_it_too():
 
 def test_needless_election_counts_unless_the_fix_has_it_too():
     line = "oneleader: a working leader is deposed if a failover has slow messages, in 9 of 400 runs with 3 nodes"
-    assert read_finding(line, harmless={"deposed if a follower"}) == "no, but slow failover"
+    assert read_finding(line, harmless={"deposed if a follower is down"}) == "no, but slow failover"
     assert not read_finding(line, harmless={"deposed if a failover"})

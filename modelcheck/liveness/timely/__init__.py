@@ -9,6 +9,7 @@ walk with faults, and test whether long runs without faults recover from its sta
 
 `stalls` first looks for states from which every run fails. A `survey` then takes single runs with small delays and
 unaligned timers, and reads their clock. That yields the times of the outages, the stalls that lucky runs escape,
-endless messages, and the test of a deadline. `disturbances` counts the needless elections of a settled cluster, and
-`restarts` tests a `stays` against one of those disturbances.
+endless messages, and the test of a deadline. `disturbances` counts the needless elections of a settled cluster in an
+`experiment`, and `restarts` tests a `stays` against one of those disturbances. `handovers` measures the time without a
+leader after a call of an input.
 """

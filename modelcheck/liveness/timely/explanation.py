@@ -26,7 +26,7 @@ from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind
 from oneleader.modelcheck.semantics.timers import find_fired_timer
 from oneleader.modelcheck.traces.explain import explain_guard
-from oneleader.modelcheck.traces.step_text import describe_broken_links, describe_packet, describe_step
+from oneleader.modelcheck.traces.step_text import describe_broken_links, describe_call, describe_packet, describe_step
 from oneleader.modelcheck.traces.trace import LastingFaults, Trace
 from oneleader.spec import protocol as ir
 from oneleader.spec.formatting.show import show_duration
@@ -204,6 +204,8 @@ def describe_occurrence(cluster: Cluster, occurrence: Occurrence, *, explains_si
         subject = f"{describe_packet(model, step.packet)} from {step.packet.sender}"
     elif step.kind is StepKind.TIMEOUT:
         subject = f"timeout {find_fired_timer(model, step).label}"
+    elif step.kind is StepKind.INPUT:
+        subject = f"the input {describe_call(model, step)}"
     else:
         subject = f"action {step.name}"
     rejections: list[str] = []

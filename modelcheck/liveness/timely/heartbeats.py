@@ -8,7 +8,7 @@ from itertools import pairwise
 from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state, remove_inputs
 from oneleader.modelcheck.liveness.models.needs import list_inputs
 from oneleader.modelcheck.liveness.timely.cluster import Cluster, Effect, UndecidedRunError
-from oneleader.modelcheck.liveness.timely.disturbances import Experiment
+from oneleader.modelcheck.liveness.timely.experiment import Experiment
 from oneleader.modelcheck.liveness.timely.observers import Leaders
 from oneleader.modelcheck.liveness.timely.walks import read_state
 from oneleader.modelcheck.semantics.model import Model

@@ -11,9 +11,10 @@ from contextlib import suppress
 from random import Random
 
 from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state
-from oneleader.modelcheck.liveness.timely.cluster import Cluster, Effect, UndecidedRunError
+from oneleader.modelcheck.liveness.timely.cluster import Cluster, UndecidedRunError
+from oneleader.modelcheck.liveness.timely.disturbed_runs import DisturbedRun
 from oneleader.modelcheck.liveness.timely.observers import Leaders
-from oneleader.modelcheck.liveness.timely.runs import MAX_DELAY, DelayedRun, Start
+from oneleader.modelcheck.liveness.timely.runs import MAX_DELAY, Start
 from oneleader.modelcheck.liveness.timely.walks import read_state
 from oneleader.modelcheck.semantics.model import Model, Name
 
@@ -27,25 +28,27 @@ STAGGER_FRACTION = 0.1
 """As in the runtime's fast failover."""
 
 
-class NodeRun(DelayedRun):
+class NodeRun(DisturbedRun):
     """A run in which a node that ignores a pre-vote waits for its silent leader only as long as it must.
 
     `leases` has the number of the timer of `confirmed by` for each process that can lead.
     """
 
-    def __init__(self, cluster: Cluster, start: Start, rng: Random, leases: Mapping[int, int]) -> None:
-        super().__init__(cluster, start, rng)
+    def __init__(
+        self, cluster: Cluster, start: Start, rng: Random, leases: Mapping[int, int], *, is_quick: bool = False
+    ) -> None:
+        super().__init__(cluster, start, rng, is_quick=is_quick)
         self.leases = leases
         self.sent_at = [0.0] * len(cluster.names)
         self._awaited: dict[int, tuple[int, float]] = {}
         """For a process, the peer whose message has reset its timer, and the earliest time at which that may fire."""
 
     def take(self, event: int) -> bool:
-        cluster, taken = self.cluster, list[Effect]()
-        self.on_step = lambda _, effect: taken.append(effect)
         if not super().take(event):
             return False
-        (effect,), (sender, actor) = taken, cluster.links[event]
+        cluster, effect = self.cluster, self.last_effect
+        assert effect is not None
+        sender, actor = cluster.links[event]
         if effect.deliveries:
             self.sent_at[actor] = self.now
         if (timer := self.leases.get(actor)) is None or cluster.tick or cluster.model.pace.cleanup is None:
@@ -83,18 +86,26 @@ class NodeRun(DelayedRun):
         )
 
 
-def measure_node_failovers(model: Model, kind: str, timer: str) -> tuple[int, ...]:
-    """Return the milliseconds from the crash of a leader until another acts, or nothing unless every run has an end.
-
-    The processes of type `kind` can lead, and the shortest duration of their `timer` is the lease.
-    """
-    cluster, initial = Cluster(model), get_initial_state(model)
+def find_lease_timers(cluster: Cluster) -> dict[int, int]:
+    """Return the number of the timer of `confirmed by` for each process that can lead, if the spec has that clause."""
+    leader = cluster.model.protocol.leader
+    if leader is None or leader.confirmed_by is None:
+        return {}
     steps = (cluster.steps[own.event] for own in cluster.timers)
-    leases = {
+    return {
         cluster.numbers[step.process]: number
         for number, step in enumerate(steps)
-        if step.process is not None and (step.process.kind, step.name) == (kind, timer)
+        if step.process is not None and (step.process.kind, step.name) == (leader.kind, leader.confirmed_by.timer)
     }
+
+
+def measure_node_failovers(model: Model) -> tuple[int, ...]:
+    """Return the milliseconds from the crash of a leader until another acts, or nothing unless every run has an end.
+
+    The spec must have `confirmed by`. The shortest duration of that timer is the lease.
+    """
+    cluster, initial = Cluster(model), get_initial_state(model)
+    leases = find_lease_timers(cluster)
     leaders, start = Leaders(cluster), read_state(cluster, initial, may_lose=False)
     with suppress(UndecidedRunError):
         runs = (NodeRun(cluster, start, Random(seed), leases) for seed in range(CLUSTERS))

@@ -8,8 +8,9 @@ from random import Random
 
 from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state
 from oneleader.modelcheck.liveness.timely.cluster import UndecidedRunError
-from oneleader.modelcheck.liveness.timely.disturbances import MIN_RUNS, PATIENCE, Deposal, Experiment, can_restart
+from oneleader.modelcheck.liveness.timely.disturbances import MIN_RUNS
 from oneleader.modelcheck.liveness.timely.disturbed_runs import DisturbedRun
+from oneleader.modelcheck.liveness.timely.experiment import PATIENCE, Deposal, Experiment, can_restart
 from oneleader.modelcheck.liveness.timely.runs import Start
 from oneleader.modelcheck.liveness.timely.trials import Trials
 from oneleader.modelcheck.liveness.timely.walks import read_state, repeat_steps

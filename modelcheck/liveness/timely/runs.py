@@ -65,6 +65,7 @@ class Run:
         self.changes = 0
         self.has_endless_burst = False
         self.on_step: Callable[[int, Effect], None] | None = None
+        self.last_effect: Effect | None = None
         self.log: list[Step] | None = None
         self.skipped = 0.0
         self.unread_count = 0
@@ -199,6 +200,7 @@ class Run:
             step = cluster.steps[event]
             self.log.append(step._replace(arguments=(*step.arguments, *effect.chosen)) if effect.chosen else step)
         self.locals[actor] = effect.local
+        self.last_effect = effect
         self._send(effect.deliveries)
         for timer in effect.stops:
             self.due[timer] = math.inf

@@ -15,7 +15,7 @@ from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Aids, Need, merg
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.liveness.timely.cluster import Cluster
 from oneleader.modelcheck.liveness.timely.diagnosis import UNTIMELY, Diagnosis, describe_stall, diagnose
-from oneleader.modelcheck.liveness.timely.disturbances import count_needless_elections
+from oneleader.modelcheck.liveness.timely.disturbances import disturb_settled_cluster
 from oneleader.modelcheck.liveness.timely.last_state import confirm_briefly
 from oneleader.modelcheck.liveness.timely.observers import abstract_states
 from oneleader.modelcheck.liveness.timely.restarts import covers_restarts, find_harmful_restart
@@ -97,7 +97,7 @@ def find_stalls(
             results[number] = replace(results[number], trace=trace, given_up=test.given_up + given_up)
     results += islice((late for result in tuple(results) for late in iter_missed_deadlines(result, check_stop)), 1)
     if results and not any(result.fails_strictly for result in results):
-        results[0] = replace(results[0], disturbances=count_needless_elections(cluster, steps, check_stop, seed))
+        results[0] = disturb_settled_cluster(results[0], cluster, steps, check_stop, seed)
     return [replace(result, has_runtime_error=cluster.failed_step is not None) for result in results]
 
 

@@ -24,12 +24,21 @@ class Timeline:
         self._run, self._cluster = run, run.cluster
         self._steps: list[tuple[float, int, int, Effect]] = []
         self._marks: list[tuple[int, float, str]] = []
+        self._kept: list[int] = []
         self._calm = self._watched = 0
         run.on_step = self._note
+
+    def __len__(self) -> int:
+        return len(self._steps)
 
     def mark(self, text: str) -> None:
         """Add something that is no step, such as the disturbance. Times count from the first mark."""
         self._marks.append((len(self._steps), self._run.now, text))
+
+    def call(self, event: int) -> None:
+        """Take a call of an input, which every explanation then shows."""
+        self._kept.append(len(self._steps))
+        self._run.take(event)
 
     def begin_calm(self) -> None:
         """Treat the changes from now until `watch` as the ordinary work of a settled cluster."""
@@ -50,6 +59,7 @@ class Timeline:
         late = [own for own, sent in senders.items() if sent < self._watched <= own and self._list_changes(own)]
         unusual = [position for position in self._iter_unusual() if position < chain[0]]
         shown = {*chain, *late[-MAX_LATE:], *unusual[-MAX_UNUSUAL:], *self._list_missed_resets(chain[0])[-1:]}
+        shown.update(self._kept)
         entries = [(position - 0.5, time, text) for position, time, text in self._marks]
         for position in (position for position in shown if not self._is_restart(position)):
             text = self._describe(position, senders.get(position), is_first=position == chain[0])

@@ -23,7 +23,7 @@ from oneleader.modelcheck.liveness.check import (
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.liveness.timely.cluster import Cluster
 from oneleader.modelcheck.liveness.timely.deadlines import find_missed_deadline
-from oneleader.modelcheck.liveness.timely.disturbances import count_needless_elections
+from oneleader.modelcheck.liveness.timely.disturbances import disturb_settled_cluster
 from oneleader.modelcheck.liveness.timely.explanation import explain_aftermath
 from oneleader.modelcheck.liveness.timely.runs import SEED
 from oneleader.modelcheck.liveness.timely.stalls import find_stalls, move_run
@@ -113,7 +113,7 @@ def measure_deadline(
     result, times = find_missed_deadline(model, claim, steps, run.check, seed)
     if not result.is_violated:
         if _is_first_deadline(model, claim):
-            times = replace(times, disturbances=count_needless_elections(Cluster(model), steps, run.check, seed))
+            times = disturb_settled_cluster(times, Cluster(model), steps, run.check, seed)
         remember(key, times, run, shared)
         return times, None
     outcome = _summarize(replace(times, start_states=result.start_states), seed)

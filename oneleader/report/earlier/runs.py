@@ -28,7 +28,7 @@ FAILOVER_SPREAD = 1.2
 def adopt_runs(computed: Report, stored: Report) -> tuple[Report, tuple[str, ...]]:
     """Return the computed report with the figures of the stored one's runs, and the titles of those that differed."""
     with_lengths = _adopt_run_lengths(computed, stored)
-    with_outages = _adopt_failover(_adopt_outages(with_lengths, stored), stored)
+    with_outages = _adopt_handovers(_adopt_failover(_adopt_outages(with_lengths, stored), stored), stored)
     with_counts = _adopt_needless_elections(with_outages, stored)
     changes = (
         (TITLE, with_lengths != computed),
@@ -99,6 +99,26 @@ def _adopt_needless_elections(computed: Report, stored: Report) -> Report:
         if statement.kind not in ELECTION_KINDS:
             return statement
         return next((old for old in stated if summarize(old) == summarize(statement)), statement)
+
+    return map_statements(computed, adopt)
+
+
+def _adopt_handovers(computed: Report, stored: Report) -> Report:
+    """Return the computed report with each stored hand-over that differs only in numbers, and has a similar time."""
+
+    def mask(statement: Statement) -> object:
+        gap = re.sub(r"[0-9][0-9.,]*( m?s)?", "0", str(statement.values.get("gap")))
+        return {**statement.values, "gap": gap}
+
+    def is_alike(old: Statement, new: Statement) -> bool:
+        stated, own = _read_seconds(old.values.get("gap")), _read_seconds(new.values.get("gap"))
+        return mask(old) == mask(new) and abs(stated) <= abs(own) * SPREAD and abs(own) <= abs(stated) * SPREAD
+
+    stated = [part for part in list_statements(stored.claims) if part.kind == "claim.handover"]
+
+    def adopt(statement: Statement) -> Statement:
+        candidates = stated if statement.kind == "claim.handover" else ()
+        return next((old for old in candidates if is_alike(old, statement)), statement)
 
     return map_statements(computed, adopt)
 

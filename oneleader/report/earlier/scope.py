@@ -99,10 +99,15 @@ class StatedScope(Scope):
             dropped += [result.trace for result in timely if result.is_stall and result.trace is not None]
         if "claim.outages" not in self.wording.phrases:
             timely = [replace(result, times=None) for result in timely]
-        if NEEDLESS_ELECTIONS not in self.wording.phrases:
-            timely = [replace(result, disturbances=()) for result in timely]
+        timely = list(map(self._narrow_disturbances, timely))
         further = tuple(refuted for refuted in evidence.further if refuted.run not in dropped)
         return restrict_evidence(self.stored, replace(evidence, timely=tuple(timely), further=further))
+
+    def _narrow_disturbances(self, result: TimelyResult) -> TimelyResult:
+        """Keep only the disturbances and the hand-overs that the author's release has tried."""
+        phrases = self.wording.phrases
+        counts = tuple(own for own in result.disturbances if f"disturbance.{own.disturbance.value}" in phrases)
+        return replace(result, disturbances=counts, handovers=result.handovers if "claim.handover" in phrases else ())
 
     def _covers_test(self, result: TimelyResult) -> bool:
         """Return whether the report has to agree with the result of a test with realistic timing."""

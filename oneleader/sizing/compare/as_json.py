@@ -31,6 +31,8 @@ from oneleader.modelcheck.render.json_parts import (
     with_description,
 )
 from oneleader.modelcheck.render.table_json import RowPart, convert_table
+from oneleader.modelcheck.render.verdict_json import convert_handover
+from oneleader.modelcheck.render.verdict_schema import HandoverPart
 from oneleader.sizing.compare.advice import recommend
 from oneleader.sizing.compare.columns import list_columns
 from oneleader.sizing.compare.commentary import build_commentary
@@ -364,6 +366,7 @@ class ComparisonFile(Part):
     ]
     assume: Assumed | UnsetType = UNSET
     timer_advice: TimerAdvicePart | UnsetType = UNSET
+    handovers: list[HandoverPart] | UnsetType = UNSET
     table: Annotated[
         list[RowPart] | UnsetType, with_description("The properties and `fault_tolerance` against the sizes.")
     ] = UNSET
@@ -402,6 +405,7 @@ def comparison_to_json(comparison: Comparison) -> dict[str, Any]:
             placements=placements,
             assume=convert_assumed(comparison.protocol),
             timer_advice=UNSET if comparison.timers is None else _convert_timer_advice(comparison.timers),
+            handovers=[convert_handover(*pair) for pair in comparison.handovers] or UNSET,
         )
     )
 

@@ -11,7 +11,7 @@ from oneleader.modelcheck.evidence.scopes import proves_size
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.fault_tolerance.excuses import Excuse
 from oneleader.modelcheck.liveness.models.needs import Need, merge_needs
-from oneleader.modelcheck.liveness.results import TimelyResult
+from oneleader.modelcheck.liveness.results import Handover, TimelyResult
 from oneleader.modelcheck.proof.explain.facts import Induction
 from oneleader.modelcheck.search.verdict import collect_needs
 from oneleader.modelcheck.semantics.initial_states import Beginning
@@ -215,6 +215,8 @@ class Comparison:
     """The violations that only the spec's first check or the test of the timers has found."""
     check_problem: str = ""
     """The first check's violation with the command that shows the run, or the reason why that check has no answer."""
+    handovers: tuple[tuple[Model, Handover], ...] = ()
+    """The time without a leader after each input that can end a leadership."""
 
     @property
     def is_violated(self) -> bool:

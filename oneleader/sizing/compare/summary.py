@@ -14,7 +14,11 @@ from typing import NamedTuple
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.fault_tolerance.scenarios import SURVIVED, ScenarioResult
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
+from oneleader.modelcheck.liveness.results import Handover
 from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds
+from oneleader.modelcheck.render.outages import summarize_handover
+from oneleader.modelcheck.search.models import describe_sizes
+from oneleader.modelcheck.semantics.model import Model
 from oneleader.sizing.compare.advice import describe_condition, describe_safety, is_refuted_by_trials, recommend
 from oneleader.sizing.compare.as_table import NOTHING, format_runs, format_violations, wrap
 from oneleader.sizing.compare.columns import Column, list_columns
@@ -126,7 +130,13 @@ def format_recommendation(comparison: Comparison, width: int) -> list[str]:
     """Return the lines that advise on the size, the placement and the timers."""
     advice = describe_recommendation(comparison)
     timers = [] if comparison.timers is None else format_timer_advice(comparison.timers, width)
-    return [*(wrap(advice, width) if advice else ()), *timers]
+    handovers = (line for pair in comparison.handovers for line in wrap(_describe_handover(*pair), width))
+    return [*(wrap(advice, width) if advice else ()), *timers, *handovers]
+
+
+def _describe_handover(model: Model, handover: Handover) -> str:
+    advice = " `oneleader check` shows such a run." if handover.is_slow else ""
+    return f"Hand-over with {describe_sizes(model)}: {summarize_handover(handover)} (tested).{advice}"
 
 
 def list_failover_rows(comparison: Comparison) -> Iterator[Row]:

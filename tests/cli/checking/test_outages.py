@@ -7,6 +7,7 @@ import pytest
 from msgspec.structs import replace
 
 from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.render.outages import format_time
 from oneleader.report.earlier.runs import adopt_runs
 from oneleader.report.earlier.wordings import list_statements, map_statements
 from oneleader.report.verify import parse_report
@@ -101,7 +102,8 @@ def test_report_has_the_times_as_a_tested_claim_and_verifies(tmp_path):
     assert run_cli("report", "--check", "report.html", cwd=tmp_path).returncode == 0
 
 
-DEAD_NOMINEE = (ROOT / "bench/specs/liveness_bugs/later_outages/dead_nominee.elect").read_text()
+BUGS = ROOT / "bench/specs/liveness_bugs"
+DEAD_NOMINEE = (BUGS / "later_outages/dead_nominee.elect").read_text()
 
 
 @pytest.mark.parametrize("removed", ["failover_in_time ", "failover with"], ids=["plain goal", "only a deadline"])
@@ -136,6 +138,28 @@ def test_report_has_the_needless_election_and_verifies(tmp_path):
     assert adopt_runs(report, more_runs)[0] == more_runs
     for forged in (change("disturbance.share", deposed=0), change("claim.needless_election", steps="All is well")):
         assert adopt_runs(report, forged)[0] == report
+
+
+def test_every_command_states_the_same_time_for_a_handover(tmp_path):
+    text = (BUGS / "fixes/lost_renewal_fix.elect").read_text().replace("timed: tick 5 s, delay 5 s\n", "")
+    text = text.replace("    timer poll", "    timer rest: 60 s\n    timer poll")
+    text += "input resign() at worker if active:\n    active := false\n    stop poll\n    reset rest\n"
+    text += "on timeout rest: reset poll\n"
+    (handover,) = check(tmp_path, text)[1]["handovers"]
+    assert (handover["input"], "explanation" in handover) == ("resign", True)
+    compared = run(tmp_path, "compare", text, "--json", "--nodes", "2", "--trials", "100", "--no-prove")
+    assert valid("compare", compared.stdout)["handovers"] == [handover]
+    run(tmp_path, "report", text, "--out", "report.html")
+    report = parse_report((tmp_path / "report.html").read_text()).report
+    (stated,) = (part for part in list_statements(report.claims) if part.kind == "handover.slow")
+    assert stated.values["time"] == format_time(handover["typical_ms"])
+    assert run_cli("report", "--check", "report.html", cwd=tmp_path).returncode == 0
+
+    def change(time):
+        return map_statements(report, lambda part: replace(part, values={"time": time}) if part == stated else part)
+
+    nearby = change(format_time(handover["typical_ms"] + 2_000))
+    assert (adopt_runs(report, nearby)[0], adopt_runs(report, change("4 ms"))[0]) == (nearby, report)
 
 
 # A worker gets the lock only while no other one has a claim, so two running workers can block each other.

@@ -6,9 +6,10 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.liveness.errors import RefutedCounterexampleError
-from oneleader.modelcheck.liveness.results import Disturbance
+from oneleader.modelcheck.liveness.results import Disturbance, DisturbanceCount
 from oneleader.modelcheck.liveness.timely.cluster import Cluster, UndecidedRunError
-from oneleader.modelcheck.liveness.timely.disturbances import Experiment, count_needless_elections
+from oneleader.modelcheck.liveness.timely.disturbances import count_needless_elections
+from oneleader.modelcheck.liveness.timely.experiment import Experiment
 from oneleader.modelcheck.liveness.timely.last_state import confirm_stall
 from oneleader.modelcheck.liveness.timely.restarts import covers_restarts, find_harmful_restart
 from oneleader.modelcheck.liveness.timely.stalls import find_stalls
@@ -17,8 +18,10 @@ from oneleader.modelcheck.liveness.timely.walks import repeat_steps
 from oneleader.modelcheck.replay.run import replay
 from oneleader.modelcheck.replay.trace_file import read_trace
 from oneleader.modelcheck.replay.trace_writer import write_trace
+from oneleader.modelcheck.search.needless_elections import NeedlessElections, list_harmless, select_deposing
 from tests.modelcheck.liveness.specs import RAFT, claim_of, model
 from tests.paths import ROOT
+from tests.recipes.recipes_support import edit_production
 
 pytestmark = pytest.mark.slow
 
@@ -31,6 +34,15 @@ RETURNING, RETURNING_FIX, NOMINEE, NOMINEE_FIX = (
 HASTY_VOTER = RAFT.replace("to candidate\n        reset election\n", "to candidate\n")
 NODES, WORKERS = "3 nodes, term <= 2", "2 workers, 1 coordinator, round <= 3"
 STEPS = 20_000
+WITH_RESTARTS = {
+    Disturbance.LOST_MESSAGE,
+    Disturbance.RETURNING_FOLLOWER,
+    Disturbance.FAILOVER,
+    Disturbance.LATE_MESSAGES,
+    Disturbance.SLOW_FAILOVER,
+}
+LEASE = "2 clients, 1 lock_service, 1 storage, last_token <= 2, life <= 1, channel <= 1"
+ROW = "2 workers, 1 db, db.epoch <= 2, channel <= 1"
 
 
 def count(text, sizes=NODES):
@@ -60,8 +72,76 @@ def test_disturbance_tells_a_bug_from_its_fix(bug, fix, sizes, disturbance, caus
     found, fixed = count(bug, sizes)[disturbance], count(fix, sizes)
     assert 0 < found.deposed <= found.runs
     assert any(cause in line for line in found.example)
-    assert set(fixed) == set(Disturbance)
+    assert set(fixed) >= WITH_RESTARTS - {Disturbance.LOST_MESSAGE}
     assert all(item.runs and not (item.deposed or item.given_up or item.example) for item in fixed.values())
+
+
+@pytest.mark.parametrize(
+    ("name", "disturbance", "cause"),
+    [
+        ("lost_renewal", Disturbance.LOST_MESSAGE, "is lost"),
+        ("idle_session", Disturbance.FAILOVER, "has_session"),
+        ("yields_to_resting", Disturbance.INPUT, "step_down()"),
+    ],
+)
+def test_declared_event_tells_a_bug_from_its_fix(name, disturbance, cause):
+    bug, fix = ((BUGS / path).read_text() for path in (f"ordinary_events/{name}.elect", f"fixes/{name}_fix.elect"))
+    found, fixed = count(bug, ROW)[disturbance], count(fix, ROW)[disturbance]
+    assert any(cause in line for line in found.example)
+    assert fixed.runs
+    assert not fixed.deposed
+
+
+@pytest.mark.parametrize(
+    ("fault", "disturbance"), [("partition", Disturbance.ISOLATED_FOLLOWER), ("cut", Disturbance.BROKEN_LINK)]
+)
+def test_declared_fault_of_a_follower_deposes_a_leader_only_without_pre_vote(fault, disturbance):
+    raft, production = (text.replace("faults: restart", f"faults: {fault}") for text in (RAFT, edit_production()))
+    assert count(raft)[disturbance].deposed
+    assert count(production)[disturbance].runs
+    assert not count(production)[disturbance].deposed
+    assert disturbance not in count(RAFT)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "disturbance"),
+    [
+        ("    durable owner", "    owner", Disturbance.RESTARTED_SERVICE),
+        ("timer age: 40 s", "timer age: 11 s", Disturbance.DRIFT),
+    ],
+)
+def test_declared_fault_of_a_lease_deposes_only_a_fragile_leader(old, new, disturbance):
+    text = (BUGS / "fixes/lost_renewal_fix.elect").read_text().replace("restart of worker", "restart, drift, pause")
+    text = text.replace("tick 5 s, delay 5 s", "tick 1 s, delay 1 s, drift 1 in 5")
+    text = text.replace("    timer poll: 10 s", "    timer poll: 9 s .. 10 s")
+    sound = count(text, ROW)
+    assert all(sound[kind].runs and not sound[kind].deposed for kind in (disturbance, Disturbance.PAUSED_FOLLOWER))
+    assert count(text.replace(old, new), ROW)[disturbance].deposed
+
+
+def test_follower_that_has_lost_its_disk_or_paused_is_tried():
+    text = RAFT.replace("faults: restart", "faults: disk loss, pause") + "timed: tick 20 ms\n"
+    counts = count(text.replace("loss, duplication, reordering", "loss"))
+    assert counts[Disturbance.PAUSED_FOLLOWER].deposed  # Its election timer is overdue when it resumes.
+    assert counts[Disturbance.LOST_DISK].runs
+
+
+def test_one_lost_renewal_keeps_a_deadline_that_counts_from_its_request():
+    lost = count((ROOT / "spec/protocols/lease.elect").read_text(), LEASE)[Disturbance.LOST_MESSAGE]
+    assert lost.runs
+    assert not lost.deposed
+
+
+@pytest.mark.parametrize(("deposed", "blamed"), [(10, ["failover"]), (1, ["failover", "slow_failover"])])
+def test_mildest_disturbance_that_suffices_is_blamed(deposed, blamed):
+    counts = (
+        DisturbanceCount(Disturbance.LOST_MESSAGE, 20),
+        DisturbanceCount(Disturbance.FAILOVER, 20, deposed),
+        DisturbanceCount(Disturbance.SLOW_FAILOVER, 20, 20),
+    )
+    sums = [NeedlessElections(model(RAFT, NODES), own) for own in counts]
+    assert [item.count.disturbance.value for item in select_deposing(sums)] == blamed
+    assert list_harmless(sums) == [counts[0]]
 
 
 def test_leader_without_a_quorum_is_not_counted():
@@ -109,7 +189,7 @@ def test_restart_refutes_a_stays_with_many_heartbeats_per_timeout():
 def test_cluster_that_takes_too_many_steps_to_settle_is_given_up():
     text = slow_down("1 ms")
     assert find_harmful_restart(prepare(text), STEPS, lambda: None) == (None, 1)
-    assert [(item.runs, item.given_up) for item in count(text).values()] == [(0, 1)] * len(Disturbance)
+    assert [(item.runs, item.given_up) for item in count(text).values()] == [(0, 1)] * len(WITH_RESTARTS)
 
 
 def test_stays_covers_only_the_faults_that_it_allows():

@@ -99,5 +99,5 @@ def test_failover_agrees_with_that_of_generated_nodes(seed):
     model = replace(build_models(protocol, protocol.checks[0], Options(pace=pace))[0], sizes=(nodes,))
     seconds = {name: (low / 1000, high / 1000) for name, (low, high) in timers.items()}
     real = median(own.seconds for own in measure_failovers({"node": PROCESS}, {"node": nodes}, world, seconds, 1, 80))
-    modelled = median(node_failovers.measure_node_failovers(model, "node", "election"))
+    modelled = median(node_failovers.measure_node_failovers(model))
     assert modelled == pytest.approx(1000 * real, rel=0.06)

@@ -4,6 +4,7 @@ from oneleader import api
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.random_runs.timely_runs import iter_timely_results
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope, plan_timely_runs
+from tests.recipes.recipes_support import edit_production
 
 # A primary that no longer serves keeps its standby from taking over.
 WATCHDOG = """\
@@ -151,3 +152,11 @@ def run_timely(text):
     scope = WalkScope(tuple(sizes for check in protocol.checks for row in check.rows for sizes in row.sizes))
     targets = plan_timely_runs(protocol, protocol.checks, scope, Options())
     return [result for result, _ in iter_timely_results(protocol, targets, Options())]
+
+
+# Every follower is told to take over. With five nodes, the old leader's vote is not enough for any of them.
+DRAINING = f"""{edit_production()}
+input drain() if role == leader and backers != {{self}}:
+    broadcast take_over(term)
+    become_follower(term)
+"""
