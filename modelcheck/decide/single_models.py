@@ -5,12 +5,17 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import replace
 
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.store.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.compilation_check.requests import request_constants_check
 from oneleader.modelcheck.decide.inquiry import open_ledger
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.facts import state_violations
 from oneleader.modelcheck.search.options import Options, build_default_options
+from oneleader.modelcheck.search.questions import plan_models
+from oneleader.modelcheck.search.reuse import EarlierRun
 from oneleader.modelcheck.search.safety.full_links import correct_for_full_link
-from oneleader.modelcheck.search.schedule.checks import explore, recall_check
+from oneleader.modelcheck.search.schedule.checks import explore
 from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.diagnostics import SpecError
@@ -27,15 +32,17 @@ def explore_in_row(
     return search
 
 
-def has_stored_check(protocol: Protocol, row: Row, jobs: int) -> bool:
+def has_stored_check(protocol: Protocol, row: Row, run: RunContext) -> bool:
     """Return whether an earlier `check` of the spec has covered the one size of this row."""
     if protocol.timed:  # A stored search has not been corrected for full links.
         return False
-    checks = (
-        check
-        for check in protocol.checks
-        if any(row.sizes[0] in own.sizes and replace(own, sizes=row.sizes) == row for own in check.rows)
-    )
+    options = build_default_options(ScheduleProver(), run.jobs)
+    rows = (own for check in protocol.checks for own in check.rows if row.sizes[0] in own.sizes)
+    if not is_reuse_enabled() or all(replace(own, sizes=row.sizes) != row for own in rows):
+        return False
     with suppress(SpecError):
-        return any(recall_check(protocol, check, build_default_options(ScheduleProver(), jobs)) for check in checks)
+        models = [model for model in plan_models(protocol, Check("compare", (row,)), options) if not model.for_proofs]
+        if all(EarlierRun(model, options).load(accepts_proof=True) is not None for model in models):
+            request_constants_check(models, run)  # Each was stored on its own.
+            return True
     return False

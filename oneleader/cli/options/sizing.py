@@ -111,6 +111,15 @@ class CompareOptions(EnvironmentOptions):
             shown="no time limit; searches stop at a fixed number of states",
         ),
     ] = None
+    total_seconds: Annotated[
+        float | None,
+        Option(
+            "Limit the time of all searches and proofs together. `inf` means no limit.",
+            ("--total-time",),
+            metavar="SECONDS",
+            shown="60, unless the variable CI is set or an option selects the work",
+        ),
+    ] = None
     memory: Annotated[
         str | None,
         Option(

@@ -6,8 +6,11 @@ import dataclasses
 import math
 import os
 import shlex
+import time
 from collections.abc import Collection, Iterable
 from typing import Any
+
+from oneleader.cli.output.console import fail
 
 DEFAULT_SECONDS = 60.0
 PRESENTATION = frozenset({"jobs", "verbose", "as_json", "format", "trace", "progress", "total_seconds"})
@@ -17,6 +20,13 @@ PRESENTATION = frozenset({"jobs", "verbose", "as_json", "format", "trace", "prog
 def get_default_seconds() -> float:
     """Return the limit. A build has none, so that its result does not depend on the speed of its machine."""
     return math.inf if os.environ.get("CI") else DEFAULT_SECONDS
+
+
+def choose_deadline(total_seconds: float | None, *, has_default: bool) -> float:
+    """Return the moment at which a command that starts now ends. Exit with status 2 if `--total-time` is invalid."""
+    if total_seconds is not None and not total_seconds > 0:
+        fail("--total-time: expected more than 0 seconds")
+    return time.monotonic() + (total_seconds or (get_default_seconds() if has_default else math.inf))
 
 
 def is_plain(request: Any, arguments: Collection[str]) -> bool:

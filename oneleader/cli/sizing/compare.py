@@ -33,6 +33,7 @@ from oneleader.cli.shared.given_option import split_given
 from oneleader.cli.shared.memory import parse_memory
 from oneleader.cli.shared.resume import open_run
 from oneleader.cli.shared.simulation_options import split_list, split_numbers, split_timers
+from oneleader.cli.shared.time_limit import choose_deadline
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.outputs import kinds
 from oneleader.sizing.compare.as_csv import comparison_to_csv
@@ -43,6 +44,8 @@ FORMS = {".svg": "svg", ".png": "png"}
 
 def run(request: CompareOptions) -> None:
     """Compare cluster sizes. Exit with status 1 if a size is violated, and with 3 if a result is unknown."""
+    selections = request.bounds, request.seconds, request.memory, request.prove or None, request.on, request.resume
+    deadline = choose_deadline(request.total_seconds, has_default=all(value is None for value in selections))
     protocol = read(request.spec)
     _validate_outputs(request)
     is_summary = not (request.as_json or request.verbose)
@@ -78,7 +81,7 @@ def run(request: CompareOptions) -> None:
             result = compare_sizes(
                 protocol,
                 question,
-                replace(context, on_stage=on_stage),
+                replace(context, on_stage=on_stage).until(deadline),
                 checkpoints=request.resume,
                 on_size=partial(_announce_size, announce, context),
                 on_preview=None if request.progress is False else partial(_announce_table, announce),

@@ -32,6 +32,11 @@ from oneleader.spec.analysis.constants import describe_assumption
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
+CONTINUATION = (
+    "The time limit has ended the tests, searches or proofs, and each row names the evidence that was reached. "
+    "To let them finish, add `--total-time inf`"
+)
+
 
 @immutable
 class Difference:
@@ -60,6 +65,7 @@ def list_warnings(comparison: Comparison) -> list[str]:
     for size in (size for size in comparison.of_sizes if size.problem):
         unmeasured.setdefault(size.problem, []).append(format_size(comparison.protocol, size))
     return [
+        *([CONTINUATION] if comparison.is_out_of_time else []),
         *filter(None, [comparison.check_problem]),
         *(line for size in comparison.all_sizes for line in _list_size_warnings(comparison, size)),
         *(

@@ -6,12 +6,16 @@ from collections.abc import Callable, Iterator
 
 from oneleader.sizing.compare.check_results import SafetyScope
 from oneleader.sizing.compare.number_format import join_words
-from oneleader.sizing.compare.result import PROVED, Comparison, SizeResult
+from oneleader.sizing.compare.result import OUT_OF_TIME, PROVED, Comparison, SizeResult
 from oneleader.spec.analysis.founders import find_founder_variables
+
+UNDECIDED = "not decided in time"
 
 
 def describe_tolerance_evidence(comparison: Comparison) -> str:
     def describe(size: SizeResult) -> str:
+        if size.tolerance.crashes[0].reason == OUT_OF_TIME:
+            return UNDECIDED
         if states := size.tolerance.tested_states:
             return f"tested in {states:,} random states"
         parts = (size.tolerance.restrict(kind.name) for kind in comparison.protocol.kinds)
@@ -25,6 +29,8 @@ def describe_safety_evidence(comparison: Comparison) -> str:
     def describe(size: SizeResult) -> str:
         if size.is_proved:
             return PROVED
+        if size.safety is None and size.reason == OUT_OF_TIME:
+            return UNDECIDED
         return describe_scope(size.safety or SafetyScope(), comparison.assumptions.within)
 
     return _merge(comparison, describe)

@@ -2,11 +2,12 @@
 
 Every cell gets a cheap answer before any gets an expensive one. The cheap stages run only if somebody receives their
 results, so the final results do not depend on them, unless they find a violation that the long searches miss.
-A safety violation ends the plan.
+A safety violation ends the plan. After the time limit, only the stages that `must_finish` still run.
 """
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable
 from dataclasses import replace
 
@@ -14,7 +15,6 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS
 from oneleader.modelcheck.render.conditions import describe_timely_findings
-from oneleader.modelcheck.search.random_runs import timely_runs
 from oneleader.modelcheck.search.schedule.tasks import NO_ANSWER
 from oneleader.sizing.compare import stages, trial_job
 from oneleader.sizing.compare.interim import describe_safety, describe_tolerance
@@ -39,6 +39,7 @@ class SpecStage:
     name: str
     attempt: Callable[[Record, RunContext], str]
     applies: Callable[[Record], bool] = lambda _: True
+    must_finish: bool = False
 
 
 @immutable
@@ -60,6 +61,12 @@ def _may_trust_cache(record: Record, _: Cells) -> bool:
 
 def _is_proving(record: Record) -> bool:
     return record.prover is not None and not record.prover.is_finished
+
+
+def _may_repeat_proof(record: Record) -> bool:
+    """Return whether an earlier command has proved every size, so that its invariant only has to be extended."""
+    is_proved = all(map(record.is_proved, record.cells.values()))
+    return _is_proving(record) and is_proved and not _may_prevent_proof(record, record.smallest)
 
 
 def _has_unasked_proof(record: Record) -> bool:
@@ -94,8 +101,24 @@ def _may_prevent_proof(record: Record, cells: Cells) -> bool:
 
     A proof shortens the checks, so a stored one must not hide a dead end that would have prevented its search.
     """
-    is_open = not cells.has_stored_check and cells.best_check.answer is not Answer.VIOLATED
+    is_known = cells.has_stored_check or record.is_fully_proved(cells)
+    is_open = not is_known and cells.best_check.answer is not Answer.VIOLATED
     return cells is record.smallest and is_open and (record.is_promising or _has_unasked_proof(record))
+
+
+def _needs_lowest_bounds(record: Record, cells: Cells) -> bool:
+    """Return whether a size would have no answer about safety if the time ran out during the long work."""
+    safety = cells.best_check.safety
+    is_open = (safety is None or safety.steps is not None) and not record.is_proved(cells)
+    return record.deadline < math.inf and is_open and not _is_violated(record, cells)
+
+
+def _needs_model_check(record: Record, cells: Cells) -> bool:
+    """Return whether a search could decide more than the proofs, or its number of states is shown."""
+    if not record.request.is_brief or not all(map(record.is_proved, record.cells.values())):
+        return True
+    is_hopeless = any(other.checked is not None and not other.checked.is_whole for other in record.list_smaller(cells))
+    return not (is_hopeless or record.is_fully_proved(cells))
 
 
 def _may_refute(record: Record, cells: Cells) -> bool:
@@ -108,8 +131,11 @@ def _may_refute_before_proof(record: Record, cells: Cells) -> bool:
 
 
 def _may_test_timers(record: Record, cells: Cells) -> bool:
-    is_open = record.request.proofs is None and not _is_violated(record, cells)  # A report has its own timely runs.
-    return is_open and record.tests_randomly and timely_runs.may_have_findings(record.request.protocol)
+    return record.needs_timely_runs and cells.timely is None and not _is_violated(record, cells)
+
+
+def _may_test_timers_early(record: Record, cells: Cells) -> bool:
+    return record.deadline < math.inf and _may_test_timers(record, cells)
 
 
 # The stages
@@ -135,17 +161,18 @@ def _describe_refutation(record: Record, cells: Cells) -> str:
 
 
 def _describe_timely_runs(_: Record, cells: Cells) -> str:
-    return ", ".join(describe_timely_findings(cells.timely)) or NO_ANSWER
+    return ", ".join(describe_timely_findings(cells.timely or ())) or NO_ANSWER
 
 
 REFUTATION = SizeStage("search for a violation", stages.refute, _may_refute, _describe_refutation)
 TIMELY_RUNS = SizeStage("simulation", stages.take_timely_runs, _may_test_timers, _describe_timely_runs)
 
 PLAN: Plan = (
-    SpecStage("start of the trials", trial_job.start_trials),
-    SpecStage("front-end test", stages.compare_source),
+    SpecStage("start of the trials", trial_job.start_trials, must_finish=True),
+    SpecStage("front-end test", stages.compare_source, must_finish=True),
     Round((SizeStage("stored result", stages.load_stored_results, _may_trust_cache, _describe_stored),)),
     SpecStage("known invariants", stages.try_stored_proof, _is_proving),
+    SpecStage("extension of the earlier proof", stages.search_for_proof, _may_repeat_proof),
     Round(
         (
             SizeStage("initial search", stages.search_small, _needs_estimates),
@@ -155,6 +182,13 @@ PLAN: Plan = (
     ),
     SpecStage("preliminary table", _show_first_table, _needs_first_table),
     Round((replace(REFUTATION, applies=_may_refute_before_proof),)),
+    Round(
+        (
+            replace(TIMELY_RUNS, applies=_may_test_timers_early),
+            SizeStage("search within the lowest bounds", stages.search_lowest_bounds, _needs_lowest_bounds),
+        ),
+        is_parallel=True,
+    ),
     SpecStage(
         "trial of the election proof",
         stages.try_election_proof,
@@ -168,12 +202,8 @@ PLAN: Plan = (
         lambda record: _has_unasked_proof(record) and record.smallest.best_check.answer is Answer.VIOLATED,
     ),
     Round((REFUTATION, TIMELY_RUNS)),
-    Round(
-        (
-            SizeStage("model check", stages.check),
-            SizeStage("tolerance", stages.decide_tolerance, describe=describe_tolerance),
-        )
-    ),
-    SpecStage("fault tolerance table", _show_tolerance),
-    SpecStage("trials", trial_job.finish_trials),
+    Round((SizeStage("model check", stages.check, _needs_model_check),)),
+    Round((SizeStage("tolerance", stages.decide_tolerance, describe=describe_tolerance),)),
+    SpecStage("fault tolerance table", _show_tolerance, must_finish=True),
+    SpecStage("trials", trial_job.finish_trials, must_finish=True),
 )

@@ -29,10 +29,12 @@ from oneleader.modelcheck.evidence.facts import (
     identify_question,
     state_run,
 )
-from oneleader.modelcheck.evidence.scopes import proves_size
+from oneleader.modelcheck.evidence.scopes import covers, proves_size
 from oneleader.modelcheck.proof.explain.facts import Induction
+from oneleader.modelcheck.proof.explain.findings import list_proved_names
 from oneleader.modelcheck.proof.purpose import Purpose
 from oneleader.modelcheck.proof.search.attempts import ProofOptions
+from oneleader.modelcheck.proof.search.data_properties import has_data_property
 from oneleader.modelcheck.proof.search.recovery.extend import add_recovery
 from oneleader.modelcheck.proof.task import ProofTask
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
@@ -41,7 +43,10 @@ from oneleader.modelcheck.proof.trusted.result import Proof, RecoveryGap
 from oneleader.modelcheck.proof.trusted.scope import expand_size
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import LIVENESS_KINDS, Protocol
+
+DATA_PROOF_FACTOR = 6
+"""How many times longer the search for an invariant about application data may take. It usually succeeds."""
 
 
 class Prover:
@@ -50,21 +55,25 @@ class Prover:
     Attributes:
         facts: The results so far.
         is_finished: Whether a search could add nothing.
+        is_about_data: Whether the spec is an election with a property about application data.
     """
 
     def __init__(self, protocol: Protocol, nodes: tuple[int, ...], run: RunContext, *, is_required: bool) -> None:
-        seconds = REQUESTED_PROOF_SECONDS if is_required else COMPARISON_PROOF_SECONDS
+        self.is_about_data = has_data_property(protocol)
+        seconds = COMPARISON_PROOF_SECONDS * (DATA_PROOF_FACTOR if self.is_about_data else 1)
         purpose = Purpose(
             is_standalone=False,
             seeks_violation=is_required,
             violation_sizes=nodes,
             add_recovery=partial(_add_recovery, is_required=is_required),
         )
-        options = ProofOptions.within_cpu(seconds, (*nodes, None))
+        options = ProofOptions.within_cpu(REQUESTED_PROOF_SECONDS if is_required else seconds, (*nodes, None))
+        options = replace(options, is_any_optional=not is_required)
         self._protocol = protocol
         self._nodes = nodes
         self._is_required = is_required
         self._inquiry = open_proof(ProofTask(protocol, protocol, options, use_stored=True, purpose=purpose), run)
+        self._recoveries: list[Proved] = []
         self.facts: tuple[Fact, ...] = ()
         self.is_finished = False
 
@@ -74,15 +83,23 @@ class Prover:
         details = (fact.detail for fact in self.facts if isinstance(fact, Proved))
         return any(isinstance(detail, Induction) and not detail.is_built_in for detail in details)
 
+    def proves_liveness(self, sizes: Size) -> bool:
+        """Return whether every liveness property has a proof without conditions."""
+        scope = Scope.of_spec(self._protocol, sizes)
+        names = (claim.name for claim in self._protocol.properties if claim.kind in LIVENESS_KINDS)
+        return all(any(covers(proof, name, scope) for proof in self._recoveries) for name in names)
+
     def try_stored(self, run: RunContext) -> None:
         """Take the results of earlier commands, and try the stored invariants for what those have left open."""
         protocol = self._protocol
         self._add(recall_attempts(protocol, run))
-        sizes = [expand_size(protocol, size) for size in (*self._nodes, None)]
-        if not self._is_required and all(map(self._is_settled, sizes)):
-            self._finish((), find_run(protocol, run, RunFilter(sizes[:-1], asks_liveness=False)))
+        sizes = [expand_size(protocol, size) for size in self._nodes]
+        is_settled = not self._is_required and all(map(self._is_settled, sizes))
+        if is_settled and self._is_settled(expand_size(protocol, None)):
+            self._finish((), find_run(protocol, run, RunFilter(sizes, asks_liveness=False)))
         else:
             self._follow(KNOWN_INVARIANTS, run)
+            self.is_finished |= is_settled  # Any number of nodes only adds a note, which is not worth a search.
 
     def search(self, run: RunContext, *, may_infer: bool) -> None:
         """Make the remaining attempts, which include the slow search for an invariant if it `may_infer` one."""
@@ -95,6 +112,7 @@ class Prover:
         """Forget the proofs."""
         violation = find_violation(self.facts)
         self.facts = ()
+        self._recoveries.clear()
         self._finish((), violation)
 
     def _is_settled(self, sizes: Size) -> bool:
@@ -109,11 +127,12 @@ class Prover:
         inquiry = self._inquiry
         try:
             inquiry.follow(plan, run)
-            if inquiry.conclusion is None:
+            task, is_cut_short = inquiry.task, run.is_expired
+            if inquiry.conclusion is None and not is_cut_short:
                 return
-            proof, failure = inquiry.conclusion
-            if failure is None and inquiry.task.best_proof is not None:
-                enter_proof(inquiry, proof)
+            proof, failure = inquiry.conclusion or (task.best_proof or task.summarize()[0], None)
+            if failure is None and (task.best_proof is not None or any(list_proved_names(proof).values())):
+                enter_proof(inquiry, proof, is_finished=not is_cut_short)
         except UnprovableError as problem:
             self._give_up(f"the prover does not support {problem.reason}")
         except MissingSolverError as problem:
@@ -123,7 +142,10 @@ class Prover:
             self._finish(attempts, None if failure is None else failure.trace)
 
     def _add(self, facts: Iterable[Fact], violation: Trace | None = None) -> None:
-        self.facts = select_proofs(self._protocol, self._nodes, (*self.facts, *facts), violation)
+        known = (*self.facts, *facts)
+        proofs = (fact for fact in known if isinstance(fact, Proved) and not fact.conditions)
+        self._recoveries += (proof for proof in proofs if proof.method is Method.RECOVERY_PROOF)
+        self.facts = select_proofs(self._protocol, self._nodes, known, violation)
 
     def _finish(self, facts: Iterable[Fact], violation: Trace | None) -> None:
         self._add(facts, violation)

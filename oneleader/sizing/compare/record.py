@@ -8,24 +8,25 @@ from dataclasses import replace
 from functools import cache
 
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.evidence.facts import Fact, Method, Proved, Refuted, Scope, state_run
+from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Proved, Refuted, Scope, state_run
 from oneleader.modelcheck.evidence.ledger import Ledger
 from oneleader.modelcheck.evidence.scopes import proves_size
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.fault_tolerance.models import build_scenario_model
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
-from oneleader.modelcheck.fault_tolerance.scenarios import ScenarioResult, iter_crash_scenarios
+from oneleader.modelcheck.fault_tolerance.scenarios import Scenario, ScenarioResult, iter_crash_scenarios
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS, RecoveryProof
+from oneleader.modelcheck.search.random_runs.timely_runs import may_have_findings
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.sizing.compare.check_results import UNCHECKED, CheckSummary, SafetyScope, state_violation
 from oneleader.sizing.compare.proofs import Prover, find_violation
 from oneleader.sizing.compare.quorums import compute_quorum
 from oneleader.sizing.compare.request import Listener, Request
-from oneleader.sizing.compare.result import Comparison, SizeResult, drop_contradicted_proofs
+from oneleader.sizing.compare.result import OUT_OF_TIME, Comparison, SizeResult, drop_contradicted_proofs
 from oneleader.sizing.compare.sizes import sizes_of
-from oneleader.sizing.compare.tolerance import UNKNOWN_AVAILABILITY, Tolerance, compute_availability
+from oneleader.sizing.compare.tolerance import UNKNOWN_AVAILABILITY, Tolerance, compute_availability, evaluate_tolerance
 from oneleader.sizing.compare.trials import SimulationResult, allows_all_trials
 from oneleader.sizing.compare.write_latency import Writes, writes_of
 from oneleader.sizing.compare.zones import Layout, Placement, analyze_placement
@@ -63,7 +64,7 @@ class Cells:
         checked: The final model check.
         earlier_run: A run that violates safety, from an earlier command.
         refuting_run: Such a run from the model checker's cheap search for a violation.
-        timely: The findings of the timely runs.
+        timely: The findings of the timely runs, once those have ended.
     """
 
     nodes: int
@@ -76,7 +77,7 @@ class Cells:
     earlier_run: Trace | None = None
     has_sought_violation: bool = False
     refuting_run: Trace | None = None
-    timely: tuple[TimelyResult, ...] = ()
+    timely: tuple[TimelyResult, ...] | None = None
 
     @property
     def best_check(self) -> CheckSummary:
@@ -102,6 +103,9 @@ class Record:
         cells: The results of each size, from the smallest upward.
         prover: The proofs in progress, or None if the request needs none.
         is_promising: Whether a proof of elections is likely to follow from an invariant.
+        deadline: The moment at which the searches and the proofs end.
+        is_out_of_time: Whether that has left out a stage, or cut one short.
+        needs_timely_runs: Whether the answer depends on those. A report has its own.
         simulations: The trials of each size, followed by those of each placement.
         cleanup: Stops the jobs that outlive their stage.
     """
@@ -113,7 +117,9 @@ class Record:
         needs_prover = request.proofs is None and request.prove is not False
         self.prover = Prover(protocol, request.nodes, run, is_required=bool(request.prove)) if needs_prover else None
         self.is_promising = False
-        self.tests_randomly = run.budgets.tests_randomly
+        self.deadline = run.deadline
+        self.is_out_of_time = False
+        self.needs_timely_runs = request.proofs is None and run.budgets.tests_randomly and may_have_findings(protocol)
         self.wait_for_trials: Callable[[], list[SimulationResult]] = list
         self.simulations: list[SimulationResult] = []
         self.cleanup = ExitStack()
@@ -141,6 +147,10 @@ class Record:
 
     def is_proved(self, cells: Cells) -> bool:
         return proves_size(self.request.protocol, self.ledger.proofs, cells.sizes)
+
+    def is_fully_proved(self, cells: Cells) -> bool:
+        """Return whether the proofs also cover the liveness properties of a size."""
+        return self.is_proved(cells) and self.prover is not None and self.prover.proves_liveness(cells.sizes)
 
     def list_election_proofs(self, cells: Cells) -> tuple[RecoveryProof, ...]:
         """Return the proofs that the quorums of a size can elect a leader, with or without inputs."""
@@ -190,15 +200,20 @@ class Record:
         proved = {proof.goal for proof in self._list_election_proofs(None)}
         goal = next((goal for goal in ELECTION_GOALS if goal in proved), None)
         results = drop_contradicted_proofs(request.protocol, sizes), seconds, tuple(placements), goal
-        return Comparison(request.protocol, request.assumptions, *results, is_stopped=is_stopped)
+        return Comparison(
+            request.protocol, request.assumptions, *results, is_stopped=is_stopped, is_out_of_time=self.is_out_of_time
+        )
 
     def _get_tolerance(self, nodes: int) -> Tolerance:
         """Return the tolerance. Its searches and proofs may fire any timer, so a livelock leaves it open."""
         cells = self.cells[nodes]
+        if cells.tolerance is None and not self.must_stop:
+            return evaluate_tolerance(self.request.protocol, cells.sizes, _leave_open)
         if cells.tolerance is None:
             scenario = next(iter(iter_crash_scenarios(self.request.protocol, cells.sizes)))
             return Tolerance((ScenarioResult(scenario, Survival.UNKNOWN, (), 0, 0.0, STOPPED),), ())
-        stalls = (item for item in cells.timely if item.fails_strictly and item.claim.kind is PropertyKind.RECOVERS)
+        failures = (item for item in cells.timely or () if item.fails_strictly)
+        stalls = (item for item in failures if item.claim.kind is PropertyKind.RECOVERS)
         if (stall := next(stalls, None)) is None:
             return cells.tolerance.tolerance
         return cells.tolerance.tolerance.withdraw(f"{stall.claim.name} fails with realistic timing")
@@ -221,7 +236,12 @@ class Record:
         proofs = (
             f for f in attempts if f.scope.sizes == cells.sizes or (isinstance(f, Proved) and None in f.scope.sizes)
         )
-        stalls = [] if violations else state_timely_failures(cells.timely)[:1]
+        stalls = [] if violations else state_timely_failures(cells.timely or ())[:1]
+        is_untested = self.is_out_of_time and self.needs_timely_runs and cells.timely is None
+        untested = [Open("", Scope.of_model(model), Method.TIMELY_RUNS, OUT_OF_TIME)] if is_untested else []
+        explored = cells.best_check
+        if self.is_out_of_time and not explored.reason:
+            explored = replace(explored, reason=OUT_OF_TIME)
         return SizeResult(
             cells.nodes,
             self.request.protocol,
@@ -230,10 +250,10 @@ class Record:
             elections=None,
             idle=None,
             problem=problem,
-            explored=cells.best_check,
-            facts=(*beyond, *stalls, *proofs),
+            explored=explored,
+            facts=(*beyond, *stalls, *untested, *proofs),
             violation=find_violation(beyond),
-            timely=cells.timely,
+            timely=cells.timely or (),
         )
 
     def _sample_writes_uncached(self, nodes: int) -> Writes | None:
@@ -245,6 +265,10 @@ class Record:
         return analyze_placement(
             model, tolerance, layout, assumptions.each, assumptions.world, assumptions.samples, assumptions.plan.seed
         )
+
+
+def _leave_open(_protocol: Protocol, _sizes: tuple[int, ...], scenario: Scenario) -> ScenarioResult:
+    return ScenarioResult(scenario, Survival.UNKNOWN, (), 0, 0.0, OUT_OF_TIME)
 
 
 def state_timely_failures(results: Sequence[TimelyResult]) -> list[Refuted]:

@@ -32,6 +32,7 @@ from oneleader.spec.protocol import Protocol
 NOT_ASKED = "not asked"
 PROVED = "proved"
 NOT_PROVED = "not proved"
+OUT_OF_TIME = "the time limit was reached"
 SCHEDULING_MARGIN = 0.1
 """The seconds by which a busy machine may lengthen a pause without making the recommended timers unsuitable."""
 
@@ -211,6 +212,8 @@ class Comparison:
     timers: TimerAdvice | None = None
     is_stopped: bool = False
     """Whether a safety violation has ended the comparison, which then has no placements and no trials."""
+    is_out_of_time: bool = False
+    """Whether the time limit has ended a search or a proof, so that some cells may have weaker evidence."""
     failed_check: tuple[Refuted, ...] = ()
     """The violations that only the spec's first check or the test of the timers has found."""
     check_problem: str = ""
@@ -268,6 +271,7 @@ def merge_comparisons(parts: Sequence[Comparison], nodes: Sequence[int], layouts
         parts[0],
         of_sizes=tuple(sizes[count] for count in nodes if count in sizes),
         seconds=sum(part.seconds for part in parts),
+        is_out_of_time=any(part.is_out_of_time for part in parts),
         placements=tuple(placed[layout][0] for layout in layouts if layout in placed),
         placed_sizes=tuple(placed[layout][1] for layout in layouts if layout in placed),
     )

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import replace
 from functools import partial
 from itertools import takewhile
 
 from oneleader.modelcheck.base.jobs import Job, can_fork, start_job
-from oneleader.modelcheck.base.run import POLL_INTERVAL_SECONDS, RunContext, StageRun
+from oneleader.modelcheck.base.run import POLL_INTERVAL_SECONDS, OutOfTimeError, RunContext, StageRun
 from oneleader.modelcheck.base.scheduler import time_stage
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.search.options import Options
@@ -26,7 +26,7 @@ Emit = Callable[[Cells | StageRun], None]
 
 
 def run_comparison(request: Request, listener: Listener, run: RunContext) -> Comparison:
-    """Compare the sizes.
+    """Compare the sizes. At the deadline of the run, each cell keeps the evidence that it has.
 
     Raises:
         SpecError: The bounds leave a number unbounded.
@@ -53,20 +53,30 @@ class _Runner:
         self._lines: dict[int, str] = {}
 
     def try_stage(self, stage: SpecStage) -> None:
-        if stage.applies(self._record):
-            self._run.report(stage.name)
-            log = time_stage(stage.name, "", self._run)
-            log(stage.attempt(self._record, replace(self._run, on_stage=None)))
+        if not stage.applies(self._record):
+            return
+        run = self._run.without_deadline() if stage.must_finish else self._run
+        with suppress(OutOfTimeError):
+            run.check()
+            run.report(stage.name)
+            log = time_stage(stage.name, "", run)
+            log(stage.attempt(self._record, replace(run, on_stage=None)))
             self._announce()
+        self._record.is_out_of_time |= run.is_expired
 
     def run_round(self, current: Round) -> None:
         record, run = self._record, self._run
         sizes = [n for n, cells in record.cells.items() if any(s.applies(record, cells) for s in current.stages)]
-        # A job cannot save checkpoints.
-        if current.is_parallel and len(sizes) > 1 and can_fork(run) and not run.cache.is_active:
-            sizes = self._share(current, sizes)
-        for nodes in sizes:
-            _visit(current, record, nodes, self._add, run)
+        if not sizes:
+            return
+        with suppress(OutOfTimeError):
+            run.check()
+            # A job cannot save checkpoints.
+            if current.is_parallel and len(sizes) > 1 and can_fork(run) and not run.cache.is_active:
+                sizes = self._share(current, sizes)
+            for nodes in sizes:
+                _visit(current, record, nodes, self._add, run)
+        record.is_out_of_time |= run.is_expired
 
     def _share(self, current: Round, sizes: list[int]) -> list[int]:
         """Run a round with a job for each size, and return the sizes whose job has failed."""
@@ -114,13 +124,18 @@ class _Runner:
 
 
 def _visit(current: Round, record: Record, nodes: int, emit: Emit, run: RunContext) -> None:
-    """Try the stages of a round on one size. `emit` receives its new cells and the log."""
+    """Try the stages of a round on one size. `emit` receives its new cells and the log. Raises like `run.check`."""
     for stage in current.stages:
         if not record.must_stop and stage.applies(record, cells := record.cells[nodes]):
+            run.check()
             subject = describe_cluster(record.request.protocol, cells.sizes)
             run.report(f"{subject}: {stage.name}")
             log = time_stage(stage.name, subject, replace(run, on_stage=emit))
-            cells = record.cells[nodes] = stage.attempt(record, cells, replace(run, on_stage=None))
+            cells = stage.attempt(record, cells, replace(run, on_stage=None))
+            if run.is_expired and not record.list_violations(cells):
+                log("out of time")
+                raise OutOfTimeError  # An unfinished result must not replace an estimate.
+            record.cells[nodes] = cells
             log(stage.describe(record, cells))
             emit(cells)
 

@@ -43,13 +43,13 @@ def add_safety(
     row: Row,
     sizes: tuple[int, ...],
     options: Options,
-    widest: SafetyScope,
+    widest: SafetyScope | None,
     *,
     floods: bool = False,
 ) -> CheckSummary:
     """Return the summary with the widest scope in which a reduced search finishes, or with a violation that it finds.
 
-    Nothing beyond the `widest` scope is tried.
+    Nothing beyond the `widest` scope is tried. Without one, the lowest bounds suffice.
 
     Raises:
         KeyboardInterrupt: A search was interrupted.
@@ -58,7 +58,7 @@ def add_safety(
     choice = EngineOptions(reduced_after=CHECK_THRESHOLD_STATES, over_approximates=floods)
     reducing = replace(options, choice=choice, checkpoint_directory=None)
     other_restrictions = format_restrictions(protocol, replace(row, bounds=(), channel=None))
-    if widest.steps is None:
+    if widest is None or widest.steps is None:
         for lower in _list_rising_rows(protocol, row):
             searches = _search(protocol, lower, reducing, must_finish=True)
             if searches[-1].outcome is None and lower != row:
@@ -69,11 +69,18 @@ def add_safety(
                 return _report_violation(summary, searches[-1])
             described = ", ".join((describe_bounds(searches[0].model), *other_restrictions))
             summary = replace(summary, safety=SafetyScope("" if lower == row else described))
-            if summary.safety == widest:
+            if widest in (None, summary.safety):
                 break
     if summary.safety is not None:
         return summary
     return _check_short_runs(summary, protocol, row, reducing)
+
+
+def add_lowest_safety(
+    summary: CheckSummary, protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options
+) -> CheckSummary:
+    """Call `add_safety` for only the first bounds in which a search finishes."""
+    return add_safety(summary, protocol, row, sizes, options, None, floods=True)
 
 
 def _check_short_runs(summary: CheckSummary, protocol: Protocol, row: Row, options: Options) -> CheckSummary:

@@ -14,6 +14,7 @@ from oneleader.modelcheck.evidence.outcome import raise_if_interrupted
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.fault_tolerance.engines import Engines, open_engines
 from oneleader.modelcheck.fault_tolerance.scenarios import Scenario, describe_scenario
+from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.proof.search.recovery.extend import is_election_promising
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.random_runs.timely_runs import list_timely_findings
@@ -36,13 +37,19 @@ from oneleader.spec.protocol import Check, Protocol, Row
 def load_stored_results(record: Record, cells: Cells, run: RunContext) -> Cells:
     """Look for a complete check and for a violation from earlier commands."""
     protocol, row = record.request.protocol, replace(record.request.row, sizes=(cells.sizes,))
-    has_check = has_stored_check(protocol, row, run.jobs)
+    has_check = has_stored_check(protocol, row, run)
     earlier_run = find_run(protocol, run, RunFilter([cells.sizes], asks_liveness=False))
     return replace(cells, has_stored_check=has_check, earlier_run=earlier_run)
 
 
 def search_small(record: Record, cells: Cells, run: RunContext) -> Cells:
     return replace(cells, brief=_recall_or_search("initial search", safety.search_briefly, record, cells, run))
+
+
+def search_lowest_bounds(record: Record, cells: Cells, run: RunContext) -> Cells:
+    request, options = record.request, _build_options(record, run)
+    summary = safety.add_lowest_safety(cells.best_check, request.protocol, request.row, cells.sizes, options)
+    return replace(cells, brief=replace(summary, is_whole=False))
 
 
 def search_whole(record: Record, cells: Cells, run: RunContext) -> Cells:
@@ -64,12 +71,11 @@ def take_timely_runs(record: Record, cells: Cells, run: RunContext) -> Cells:
     """Look for stalls, because the searches and the proofs of a recovery may fire any armed timer."""
     request = record.request
     scope = WalkScope((cells.sizes,), checks=(Check("compare", (request.row,)),))
+    timely: tuple[TimelyResult, ...] = ()
     with suppress(OutOfTimeError):
-        limited = run.within(record.settings.seconds or None)
-        timely = list_timely_findings(request.protocol, limited, scope)
+        timely = list_timely_findings(request.protocol, run.within(record.settings.seconds or None), scope)
         open_ledger(request.protocol, run).add(*state_timely_failures(timely))
-        return replace(cells, timely=timely)
-    return cells
+    return replace(cells, timely=timely)
 
 
 def check(record: Record, cells: Cells, run: RunContext) -> Cells:
@@ -195,7 +201,8 @@ def try_stored_proof(record: Record, run: RunContext) -> str:
 
 def try_election_proof(record: Record, run: RunContext) -> str:
     """Guess whether an invariant would also prove the fault tolerance, and so repay its search."""
-    record.is_promising = is_election_promising(record.request.protocol, run.jobs)
+    assert record.prover is not None
+    record.is_promising = record.prover.is_about_data or is_election_promising(record.request.protocol, run.jobs)
     return "promising" if record.is_promising else NO_ANSWER
 
 
@@ -203,7 +210,8 @@ def search_for_proof(record: Record, run: RunContext) -> str:
     assert record.prover is not None
     is_refuted = record.smallest.best_check.answer is Answer.VIOLATED or record.smallest.refuting_run is not None
     run.report("proving safety and fault tolerance")
-    record.prover.search(run.quiet(), may_infer=bool(record.request.prove) or (record.is_promising and not is_refuted))
+    is_likely = record.is_promising or all(map(record.is_proved, record.cells.values()))
+    record.prover.search(run.quiet(), may_infer=bool(record.request.prove) or (is_likely and not is_refuted))
     return _describe_proofs(record)
 
 

@@ -32,7 +32,7 @@ from oneleader.sizing.compare.number_format import (
     format_rough_time,
     join_words,
 )
-from oneleader.sizing.compare.result import NOT_ASKED, Comparison
+from oneleader.sizing.compare.result import NOT_ASKED, OUT_OF_TIME, Comparison
 from oneleader.sizing.compare.timer_advice import format_timer_advice
 from oneleader.sizing.compare.trials import Elections
 from oneleader.sizing.compare.unaided import WITHOUT_INPUTS, list_forbidden_inputs, list_input_needs, withhold_inputs
@@ -294,6 +294,7 @@ def _list_notes(comparison: Comparison) -> Iterator[str]:
     stuck = [size for size in sizes if size.tolerance.crashes[0].answer is Survival.DOES_NOT]
     if stuck:
         yield "The availability of a cluster that can get stuck without any crash is unknown."
+    reasons.discard(OUT_OF_TIME)  # A warning has the advice for that.
     if reasons and len(stuck) < len(sizes) and all(size.answer is not Answer.VIOLATED for size in sizes):
         could_prove = any(not size.has_safety_answer and size.proof_status == NOT_ASKED for size in sizes)
         options = f"{'--prove, ' if could_prove else ''}--time, --memory or other --bounds"

@@ -20,8 +20,8 @@ ELECTIONS = "fault_tolerance"
 """The row for the claim that a leader can be elected after each failure that counts as tolerated."""
 TIMEOUTS_PER_TRIAL = 4
 """A trial that has lasted for fewer of the longest timeouts may only be slow."""
-GRADES: Grades = {Method.SEARCH: Mark.CHECKED, Method.FAULT_SCENARIOS: Mark.TESTED}
-"""Each size needs safety within some bounds, and a test of its fault tolerance."""
+GRADES: Grades = {Method.SEARCH: Mark.CHECKED, Method.FAULT_SCENARIOS: Mark.TESTED, Method.TIMELY_RUNS: Mark.TESTED}
+"""Each size needs safety within some bounds, a test of its fault tolerance, and the timely runs."""
 KINDS: dict[str, type[Proved | Searched | Tested]] = {"proved": Proved, "checked": Searched, "tested": Tested}
 
 
@@ -38,6 +38,7 @@ def collect_facts(comparison: Comparison) -> Ledger:
 
 def _state_properties(size: SizeResult, bounds: str) -> Iterator[Fact]:
     yield from size.violations
+    yield from (fact for fact in size.facts if isinstance(fact, Open) and fact.method is Method.TIMELY_RUNS)
     declared = {claim.name: claim for claim in size.protocol.properties}
     safety = dict(list_safety_questions(size.protocol, size.sizes))
     scope = Scope.of_spec(size.protocol, size.sizes, bounds)
