@@ -18,6 +18,7 @@ if TYPE_CHECKING:  # Each plan imports only the engines that it uses.
     from oneleader.modelcheck.proof.trusted.result import Proof
     from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
     from oneleader.modelcheck.search.random_runs.walks import WalkViolation
+    from oneleader.modelcheck.search.schedule.evidence import Evidence
     from oneleader.modelcheck.search.verdict import Exploration, Verdict
 
 
@@ -64,6 +65,7 @@ class Request:
         beyond_seconds: The time for larger bounds, once the checks hold.
         reuses_searches: Whether searches that hold are stored in the cache directory, and taken from there.
         proofs: The proofs that may take the place of safety searches.
+        evidence: Further results that the model checker need not establish again.
         task: What to prove, for a plan that has steps of the prover.
     """
 
@@ -78,5 +80,6 @@ class Request:
     beyond_seconds: float = 0.0
     reuses_searches: bool = True
     proofs: Sequence[Proved] = ()
+    evidence: Sequence[Evidence] = ()
     task: ProofTask | None = None
     listener: Listener = Listener()

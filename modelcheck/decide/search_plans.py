@@ -66,6 +66,7 @@ def _search(
         sampled = sample_in_turns(request.protocol, request.checks, options, options.sampling, listener.on_remark)
         inquiry.verdicts += map(publish, sampled)
         return Reason.INCONCLUSIVE
+    proofs = [SafetyProof(inquiry.ledger.protocol, tuple(request.proofs))] if request.proofs else []
     runner = Runner(
         tasks.Request(
             request.protocol,
@@ -78,7 +79,7 @@ def _search(
             timely=request.timely,
             is_strict=request.is_strict,
             prover=_choose_prover(request, run) if is_whole else None,
-            evidence=[SafetyProof(inquiry.ledger.protocol, tuple(request.proofs))] if request.proofs else (),
+            evidence=(*proofs, *request.evidence),
             known_runs=_find_known_runs(request, run) if is_whole else None,
             needs_coverage=needs_coverage,
             on_remark=listener.on_remark,

@@ -70,10 +70,14 @@ def proves_size(protocol: Protocol, proofs: Collection[Proved], sizes: Size) -> 
     return all(any(covers(proof, name, scope) for proof in proofs) for name, scope in questions)
 
 
+def may_replace_searches(protocol: Protocol) -> bool:
+    """Return whether a proof can cover any model. The prover has its own models of clocks and of the founders."""
+    return not protocol.timed and not any(find_founder_variables(protocol))
+
+
 def proves_model(protocol: Protocol, proofs: Collection[Proved], model: Model) -> bool:
     """Return whether the proofs of a spec may take the place of a model's safety search."""
-    # The prover has its own models of clocks and of the initial members.
-    if protocol.timed or any(find_founder_variables(protocol)):
+    if not may_replace_searches(protocol):
         return False
     is_same_system = (
         replace(model.protocol, properties=protocol.properties, fairness=protocol.fairness) == protocol

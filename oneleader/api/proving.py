@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
@@ -23,7 +24,7 @@ from oneleader.api.errors import (
 )
 from oneleader.api.guarantees import describe_peer_restoring, name_standings, prove_node_guarantees
 from oneleader.api.results import Counterexample, Progress, Result, ignore
-from oneleader.modelcheck.base.run import RunContext, call_once_after
+from oneleader.modelcheck.base.run import OutOfTimeError, RunContext, call_once_after
 from oneleader.modelcheck.base.words import COLUMNS
 from oneleader.modelcheck.decide.proof_plan import enter_proof, open_proof, prove_or_refute, tabulate_proof
 from oneleader.modelcheck.decide.refutation import judge_premises
@@ -381,11 +382,12 @@ class ProofSession:
         )
         self.inquiry = open_proof(self.task, run, Listener(on_proof=self._show_proof))
 
-    def prove(self, run: RunContext) -> tuple[Proof, ProofFailure | None]:
+    def prove(self, run: RunContext, deadline: float = math.inf) -> tuple[Proof, ProofFailure | None]:
+        """Return the conclusion, or else what is proved at the `deadline`."""
         further: list[Callable[[], None]] = [*self._size_checks.values(), self._anticipate_guarantees]
         try:
             with check_source_beside(self._plan.extended, run, further) as self._wait_for_source_check:
-                proof, failure = prove_or_refute(self.inquiry, run)
+                proof, failure = self._conclude(run, deadline)
                 self.task.findings.diagnosis = Diagnosis(proof, failure)
                 if failure is None or not failure.is_real:
                     run.check()
@@ -399,6 +401,14 @@ class ProofSession:
                 self._listener.on_interrupt(self._summarize(is_interrupted=True))
             raise
         return proof, failure
+
+    def _conclude(self, run: RunContext, deadline: float) -> tuple[Proof, ProofFailure | None]:
+        try:
+            return prove_or_refute(self.inquiry, run.until(deadline))
+        except OutOfTimeError:
+            if time.monotonic() < deadline:
+                raise
+            return self.task.best_proof or self.task.summarize()[0], None
 
     def _add_guarantees(self, proof: Proof, run: RunContext) -> Proof:
         if not self._guarantees:

@@ -65,6 +65,8 @@ CHECKS, REFUTATIONS, MISTAKES = "checks", "refutations", "mistakes"
 COMPARISON, SIMULATION, NODE = "comparison", "simulation", "node"
 PARTS = (CHECKS, REFUTATIONS, MISTAKES, COMPARISON, SIMULATION)
 """The optional sections, which are included only on request."""
+UNFINISHED = "unfinished"
+"""The part that stands for all that a time limit has left out."""
 FIRST_CHECK = "first-check"
 """The request to give the later checks only the cheap search for a violation, because the time is limited."""
 
@@ -103,11 +105,11 @@ def report_of(
         scenario = build_scenario_section(evidence.subject, choose_purpose(protocol, changes))
         row, is_brief = scope.choose_crash_row(evidence.subject), FIRST_CHECK in wanted
         excuses = list_excuses(protocol) if scope.follows_deployment() else ()
-        crashes = (
-            {}
-            if row is None
-            else evaluate_crashes(evidence, row, extras.comparison, run, is_brief=is_brief, excuses=excuses)
-        )
+        crashes = {}
+        if row is not None:
+            crashes = evaluate_crashes(
+                evidence, row, extras.comparison, run, is_brief=is_brief, excuses=excuses, limit=inputs.limit
+            )
         tolerance = build_tolerance_section(evidence, crashes, excuses)
     premises = [premise for verdict in evidence.verdicts for premise in verdict.unmet_premises]
     edit = build_edit_section(evidence, changes, properties, version, premises)
@@ -134,7 +136,7 @@ def report_of(
         checks=tuple(map(build_check_section, evidence.verdicts)),
         proofs=() if inputs.certified is None else tuple(_build_proofs(inputs, inputs.certified)),
         runs=tuple(_list_counterexamples(evidence)),
-        left_out=tuple(_list_omissions(inputs, wanted, impossible)),
+        left_out=tuple(_list_omissions(inputs, wanted, impossible, scope)),
         again=tuple(_list_commands(inputs, wanted, given, author)),
         given=given or msgspec.UNSET,
         node="" if node is None else state("node.validated", sizes=node.sizes, solver=node.solver),
@@ -152,7 +154,7 @@ def report_of(
         notes=author.notes,
         losses=tuple(losses.values()),
         violation=msgspec.UNSET if inputs.violation is None else inputs.violation.text,
-        unfinished=inputs.unfinished or msgspec.UNSET,
+        unfinished=tuple(sorted(inputs.limit.unfinished)) or msgspec.UNSET,
         table=tuple(convert_table(table, list_columns(table))),
         overview=build_overview(table, own),
         environment=build_environment_section(evidence.subject, extras.comparison, impossible.get(COMPARISON, "")),
@@ -218,11 +220,15 @@ def _describe_attachment(certified: CertificateArchive, name: str) -> Attachment
 
 
 def _list_omissions(
-    gathered: ReportInputs, wanted: frozenset[str], impossible: Mapping[str, str]
+    gathered: ReportInputs, wanted: frozenset[str], impossible: Mapping[str, str], scope: Scope
 ) -> Iterator[OmittedSection]:
     evidence, protocol = gathered.evidence, gathered.evidence.protocol
     included = set(wanted)
-    is_cut_short = bool(gathered.unfinished) or any(
+    is_out_of_time = bool(gathered.limit.unfinished)
+    if is_out_of_time and scope.proves_first():
+        command = _format_command("report", protocol.source.name, "--total-time", "inf")
+        yield OmittedSection(part=UNFINISHED, what=state("part.unfinished"), command=command)
+    is_cut_short = (is_out_of_time and not scope.proves_first()) or any(
         search.outcome is not None and search.outcome.status is Status.MEMORY for search in evidence.explorations
     )
     if evidence.refuted or (len(evidence.verdicts) == len(protocol.checks) and not is_cut_short):

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import math
 import tempfile
+import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import replace
@@ -17,9 +19,11 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.decide.known_proofs import recall_proofs
 from oneleader.modelcheck.decide.proof_plan import enter_proof
 from oneleader.modelcheck.decide.run_files import InvalidViolationError, write_violation
+from oneleader.modelcheck.decide.time_limit import TimeLimit
 from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Proved
 from oneleader.modelcheck.evidence.scopes import list_safety_questions, proves_size
 from oneleader.modelcheck.proof.explain.facts import Induction, state_recovery
+from oneleader.modelcheck.proof.explain.findings import Announcement
 from oneleader.modelcheck.proof.explain.write_certificate import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.purpose import Purpose
 from oneleader.modelcheck.proof.search.attempts import ProofOptions, list_restricted_groups
@@ -47,6 +51,10 @@ from oneleader.spec.source import read_text
 from oneleader.spec.typechecking.typecheck import check
 
 DEFAULT_OPTIONS = ProofOptions.within_cpu(REQUESTED_PROOF_SECONDS)
+PROOF = "proof"
+"""The name under which a time limit notes that it has ended the proof."""
+REPETITION_SECONDS = 12.0
+"""The time for repeating an earlier proof of fewer sizes, once the attempt at all of them has run out of time."""
 OTHER_WORLD = "the certificate assumes a different network or different faults than the spec"
 """Such a certificate may be valid, but it does not support the report's claims."""
 
@@ -67,10 +75,12 @@ def build_certificate(
     options: ProofOptions = DEFAULT_OPTIONS,
     extended: Protocol | None = None,
     listener: ProofListener = ProofListener(),
+    deadline: float = math.inf,
 ) -> ProverResult:
     """Run the prover and return the certificate, a violation, or None if nothing is decided.
 
     `extended` is the spec with the clauses that the user has given. The `listener` receives the results so far.
+    The certificate has what is proved at the `deadline`.
 
     Raises:
         FalseClauseError: A run violates one of those clauses.
@@ -82,7 +92,7 @@ def build_certificate(
     session = ProofSession(plan, listener, run)
     task = session.task
     try:
-        proof, failure = session.prove(run.labelled("proof"))
+        proof, failure = session.prove(run.labelled("proof"), deadline)
     except UnprovableError:
         return None
     if failure is not None:
@@ -95,7 +105,12 @@ def build_certificate(
             return read_violation(text, protocol)  # This is what a reader computes.
         return ProverViolation(failure.trace, text)
     proof = session.restore_original(proof)
-    enter_proof(session.inquiry, proof)
+    is_finished = time.monotonic() < deadline
+    enter_proof(session.inquiry, proof, is_finished=is_finished)
+    known = () if is_finished else _list_known_sizes(protocol, options, run)
+    if known != options.sizes and not all(size.proved for size in proof.sizes if size.size in known):
+        end = time.monotonic() + REPETITION_SECONDS
+        return build_certificate(protocol, run, refutations, replace(options, sizes=known), extended, listener, end)
     if not proof.is_certifiable:
         return None
     with tempfile.TemporaryDirectory() as temp_dir:
@@ -107,6 +122,17 @@ def build_certificate(
         )
 
 
+def _list_known_sizes(protocol: Protocol, options: ProofOptions, run: RunContext) -> tuple[int | None, ...]:
+    proofs = recall_proofs(protocol, run)
+    return tuple(size for size in options.sizes if proves_size(protocol, proofs, expand_size(protocol, size)))
+
+
+@immutable
+class _TimedResult:
+    result: ProverResult
+    is_cut_short: bool
+
+
 @contextmanager
 def start_certificate(
     protocol: Protocol,
@@ -115,20 +141,37 @@ def start_certificate(
     options: ProofOptions = DEFAULT_OPTIONS,
     extended: Protocol | None = None,
     listener: ProofListener = ProofListener(),
+    deadline: float = math.inf,
+    limit: TimeLimit | None = None,
 ) -> Iterator[Certify]:
-    """Provide `build_certificate` for a spec. If an earlier command has proved it, the work starts on a free core."""
+    """Provide `build_certificate` for a spec, and note in the `limit` if the `deadline` ends it.
 
-    def build_ahead(emit: Callable[[ProverResult], None], ahead: RunContext) -> None:
-        emit(build_certificate(protocol, ahead, refutations, options, extended))
+    If an earlier command has proved the spec, or time is short, the work starts on a free core.
+    """
+
+    def build(own: ProofListener, within: RunContext) -> _TimedResult:
+        result = build_certificate(protocol, within, refutations, options, extended, own, deadline)
+        return _TimedResult(result, time.monotonic() >= deadline)
+
+    def build_ahead(emit: Callable[[_TimedResult | Announcement], None], ahead: RunContext) -> None:
+        emit(build(ProofListener(on_proved=listener.on_proved and emit), ahead))
+
+    def follow(waiting: RunContext) -> _TimedResult:
+        for news in () if job is None else job.follow(waiting):
+            if isinstance(news, _TimedResult):
+                return news
+            assert listener.on_proved is not None
+            listener.on_proved(news)
+        return build(listener, waiting)  # If the job has failed, the second attempt raises its error.
 
     def finish(_: Protocol, waiting: RunContext) -> ProverResult:
-        # If the job has failed, the second attempt raises its error.
-        return (job and next(job.follow(waiting), None)) or build_certificate(
-            protocol, waiting, refutations, options, extended, listener
-        )
+        timed = follow(waiting)
+        if timed.is_cut_short and limit is not None:
+            limit.unfinished.add(PROOF)
+        return timed.result
 
-    is_proved = proves_size(protocol, recall_proofs(protocol, run), expand_size(protocol, None))
-    with start_on_free_core(build_ahead, run, unwinds=True) if is_proved else nullcontext() as job:
+    is_ahead = deadline < math.inf or bool(_list_known_sizes(protocol, options, run))
+    with start_on_free_core(build_ahead, run, unwinds=True) if is_ahead else nullcontext() as job:
         yield finish
 
 

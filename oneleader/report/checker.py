@@ -6,7 +6,6 @@ that it finds, which a reader replays.
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -14,6 +13,7 @@ from dataclasses import dataclass, field, replace
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.decide.inquiry import Inquiry, decide, open_ledger
+from oneleader.modelcheck.decide.known_proofs import recall_proofs
 from oneleader.modelcheck.decide.known_runs import RunFilter, find_run
 from oneleader.modelcheck.decide.request import Listener, Request
 from oneleader.modelcheck.decide.run_files import InvalidViolationError, replay_violation, write_violation
@@ -35,6 +35,7 @@ from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.source_check.pending import defer_checks, wait_for_checks
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.report.earlier_checks import iter_earlier_results
 from oneleader.report.evidence import ProvedProperties, add_leader_witness
 from oneleader.report.model import StepDuration
 from oneleader.report.scope import Scope
@@ -82,7 +83,7 @@ class Checker:
     scope: Scope
     on_result: Callable[[str], None]
     memory_bytes: int
-    time_limit: TimeLimit = field(default_factory=lambda: TimeLimit(math.inf))
+    time_limit: TimeLimit = field(default_factory=TimeLimit)
     pace: Pace = field(default_factory=Pace)
     verdicts: list[Verdict] = field(default_factory=list)
     measured: list[StepDuration] = field(default_factory=list)
@@ -104,11 +105,12 @@ class Checker:
     def run_checks(
         self, checks: Sequence[Check], proved: Sequence[ProvedProperties] = (), recovery: Sequence[RecoveryProof] = ()
     ) -> None:
-        """Decide what the proofs leave open. No stored result is used, because it could add what a reader lacks."""
+        """Decide what the proofs leave open. Most stored results are not used, because a reader would get others."""
         options, is_strict = self._options, self.scope.is_strict()
         if recovery:
             options = replace(options, recovery_prover=_CertifiedProver(self.protocol, tuple(recovery)))
         protocol = add_leader_witness(self.protocol)
+        proofs = [fact for claim in proved for fact in claim.facts]
         for check in checks:
             with defer_checks(self.run.labelled(f"check {check.name}")) as run:
                 request = Request(
@@ -117,7 +119,8 @@ class Checker:
                     options,
                     is_strict=is_strict,
                     reuses_searches=False,
-                    proofs=[fact for claim in proved for fact in claim.facts],
+                    proofs=proofs,
+                    evidence=list(iter_earlier_results(self.protocol, check, options, proofs)),
                     listener=Listener(on_size=lambda searches: self.on_result(describe_passed_size(searches))),
                 )
                 inquiry = Inquiry(request, open_ledger(self.protocol, run))  # The witness is no part of the spec.
@@ -138,7 +141,7 @@ class Checker:
         if self.scope.is_strict() and len(self.verdicts) == len(self.protocol.checks):
             self.verdicts[-1] = add_unmet_premises(self.verdicts, self._options, is_strict=True)
 
-    def seek_violation(self) -> ProverViolation | None:
+    def seek_violation(self) -> ProverViolation | Verdict | None:
         """Run the cheap search of `check`, and look for a stored run.
 
         A violation that has no run for a reader to replay becomes a verdict.
@@ -153,6 +156,7 @@ class Checker:
             walks=WalkScope(),
             timely=WalkScope(),
             model_seconds=budgets.PREFLIGHT_CHECK_SECONDS,
+            proofs=recall_proofs(protocol, self.run),
         )
         inquiry = decide(request, CHEAP_SEARCH, self.run.labelled("testing"))
         raise_if_interrupted(inquiry)
@@ -162,8 +166,7 @@ class Checker:
                 with suppress(InvalidViolationError):
                     if search.trace is not None:
                         return read_violation(write_violation(search.trace), protocol)
-                self.verdicts.append(replace(verdict, explorations=(search,), skipped=(), skipped_models=()))
-                return None
+                return replace(verdict, explorations=(search,), skipped=(), skipped_models=())
         stored = find_run(protocol, self.run, RunFilter(has_other_timers=bool(self.pace.timers)))
         return None if stored is None else read_violation(write_violation(stored), protocol)
 

@@ -6,15 +6,16 @@ proof search runs.
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import field, replace
+from functools import partial
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.decide.inquiry import open_ledger
 from oneleader.modelcheck.decide.time_limit import TimeLimit
 from oneleader.modelcheck.evidence import facts
 from oneleader.modelcheck.evidence.facts import Method, Refuted, state_run
+from oneleader.modelcheck.evidence.scopes import may_replace_searches
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.results import Reason, TimelyResult
 from oneleader.modelcheck.proof.trusted.certificate.manifest import CertificateContents
@@ -77,7 +78,7 @@ class ReportInputs:
     needed: Mapping[str, Mapping[str, ClauseJustification]]
     measured: tuple[StepDuration, ...]
     violation: ProverViolation | None = None
-    unfinished: tuple[str, ...] = ()
+    limit: TimeLimit = field(default_factory=TimeLimit)
 
 
 def collect_inputs(
@@ -88,7 +89,7 @@ def collect_inputs(
     *,
     is_brief: bool = False,
     is_unlimited: bool = False,
-    seconds: float = math.inf,
+    limit: TimeLimit | None = None,
     violation: ProverViolation | None = None,
     scope: Scope = Scope(),
     pace: Pace = Pace(),
@@ -96,8 +97,8 @@ def collect_inputs(
 ) -> ReportInputs:
     """Run the checks, obtain the certificate and compute the optional sections.
 
-    The checks have a memory limit, and `seconds` between them. If the report `is_brief`, the later ones get only the
-    cheap search for a violation. `is_unlimited` lifts these limits. A known `violation` takes the place of that search.
+    The checks have a memory limit. If the report `is_brief`, the later ones get only the cheap search for a violation.
+    `is_unlimited` lifts these limits, but not the time `limit`. A known `violation` takes the place of that search.
     `on_result` receives a line for each result of the checks.
 
     Raises:
@@ -107,25 +108,37 @@ def collect_inputs(
         KeyboardInterrupt: A search was interrupted.
     """
     check_source(protocol)
-    limit = TimeLimit(math.inf) if is_unlimited else TimeLimit(seconds, scope.list_unfinished())
+    limit = limit or TimeLimit(unfinished=scope.list_unfinished())
     memory_bytes = 0 if is_unlimited and scope.is_strict() else scope.get_memory_bytes()
     checker = Checker(protocol, run, scope, on_result, memory_bytes, limit, pace)
     first, *others = checks = scope.list_checks(protocol)
-    checker.run_checks([first])
+    if not (scope.proves_first() and may_replace_searches(protocol)):
+        checker.run_checks([first])
+    finding: ProverViolation | Verdict | None = violation
+    if finding is None and scope.is_strict() and not checker.is_violated:
+        finding = checker.seek_violation()
+    violation = finding if isinstance(finding, ProverViolation) else None
+    runless = [finding] if isinstance(finding, Verdict) else []
+    is_unsafe = _is_unsafe_run(violation) or _has_safety_violation([*checker.verdicts, *runless])
+    result = violation if is_unsafe else certify(protocol, run)
+    limit.grant_reserve()
+    certified = result if isinstance(result, CertificateArchive) else None
+    violation = result if isinstance(result, ProverViolation) else violation
+    proved = () if certified is None else list_proved_properties(certified.claimed, certified.whole)
+    recovery = () if certified is None else certified.claimed.manifest.recovery
+    if not checker.verdicts:
+        checker.run_checks([first], proved, recovery)
+        if checker.is_violated:  # A reader finds the check's own counterexample, which is usually shorter.
+            runless = []
+            if _has_safety_violation(checker.verdicts) or not _is_unsafe_run(violation):
+                violation = None
+                result = certified
     timely: tuple[TimelyResult, ...] = ()
     if not _has_safety_violation(checker.verdicts):
         timely = timely_runs.list_all_results(replace(protocol, checks=checks), run, pace)
     for warning in warn_of_timely_findings(timely):
         on_result(warning)
-    if violation is None and scope.is_strict() and not checker.is_violated:
-        violation = checker.seek_violation()
-    has_unsafe_run = violation is not None and not is_liveness_violation(violation.trace)
-    is_unsafe = has_unsafe_run or _has_safety_violation(checker.verdicts)
-    result = violation if is_unsafe else certify(protocol, run)
-    certified = result if isinstance(result, CertificateArchive) else None
-    violation = result if isinstance(result, ProverViolation) else violation
-    proved = () if certified is None else list_proved_properties(certified.claimed, certified.whole)
-    recovery = () if certified is None else certified.claimed.manifest.recovery
+    checker.verdicts += runless
     if scope.runs_later_checks(
         violation is None and not checker.is_violated and (is_unlimited or not is_brief),
         is_proved=any(proof.sizes for proof in proved),
@@ -133,10 +146,12 @@ def collect_inputs(
     ):
         checker.run_checks(others, *((proved, recovery) if scope.is_strict() else ()))
     checker.test_premises()
-    needed = {}
+    needed: dict[str, Mapping[str, ClauseJustification]] = {}
     if certified is not None:
         groups = (group for group in certified.claimed.groups if group.claims.proved)
-        needed = {group.directory: justify_clauses(group, certified.whole, run) for group in groups}
+        for group in groups:
+            justify = partial(justify_clauses, group, certified.whole)
+            needed[group.directory] = limit.attempt(f"clauses of /{group.directory}", justify, run) or {}
     sections = extras(result)
     guarantees = () if certified is None else certified.claimed.manifest.guarantees
     found = [] if violation is None else [state_run(violation.trace, Method.REPLAY)]
@@ -148,6 +163,7 @@ def collect_inputs(
         further=(*found, *iter_violations(sections), *_list_timely_failures(timely)),
         timely=timely,
         pace=pace,
+        needs_all_liveness=not scope.proves_first(),
         compared=list_compared_violations(sections) if scope.is_strict() else (),
         failed=list_simulation_failures(sections),
         recovery=recovery,
@@ -162,7 +178,7 @@ def collect_inputs(
     open_ledger(protocol, run).add(*evidence.further)
     measured = (*checker.measured, *(() if certified is None else certified.measured))
     measured += tuple(list_durations(sections))
-    return ReportInputs(evidence, certified, sections, needed, measured, violation, tuple(sorted(limit.unfinished)))
+    return ReportInputs(evidence, certified, sections, needed, measured, violation, limit)
 
 
 def _list_timely_failures(timely: Sequence[TimelyResult]) -> Iterator[Refuted]:
@@ -172,6 +188,10 @@ def _list_timely_failures(timely: Sequence[TimelyResult]) -> Iterator[Refuted]:
             reason = f"{describe_sizes(result.model)}: {result.claim.name}: {finding}"
             method = Method.TIMELY_RUNS if result.is_stall else Method.SEARCH
             yield Refuted(result.claim.name, facts.Scope.of_model(result.model), method, reason, result.trace)
+
+
+def _is_unsafe_run(violation: ProverViolation | None) -> bool:
+    return violation is not None and not is_liveness_violation(violation.trace)
 
 
 def _has_safety_violation(verdicts: list[Verdict]) -> bool:

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.decide.time_limit import REQUIRED_SHARE, TimeLimit
 from oneleader.modelcheck.fault_tolerance.engines import EngineSettings, open_engines
 from oneleader.modelcheck.fault_tolerance.excuses import Excuse
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer
@@ -29,8 +31,11 @@ def evaluate_crashes(
     *,
     is_brief: bool = False,
     excuses: tuple[Excuse, ...] = (),
+    limit: TimeLimit | None = None,
 ) -> dict[Cluster, Tolerance]:
     """Return the tolerance of each cluster whose constants are known, from the `comparison` if that has it.
+
+    If the time `limit` ends a search, random states are tested instead. If it ends that test, no larger size follows.
 
     Raises:
         KeyboardInterrupt: A search was interrupted.
@@ -43,17 +48,25 @@ def evaluate_crashes(
     }
     results: dict[Cluster, Tolerance] = {}
     is_too_large = False
+    is_out_of_time = False
+    limit = limit or TimeLimit()
     if evidence.protocol.leader is not None:
         for cluster in subject.list_clusters():
             if cluster in compared:
                 results[cluster] = compared[cluster]
-            elif (cluster.given or not subject.has_constants) and max(cluster.counts) <= largest:
+            elif (cluster.given or not subject.has_constants) and max(cluster.counts) <= largest and not is_out_of_time:
                 run.report(f"size {max(cluster.counts)}: counting the crashes that are tolerated")
                 is_too_large = is_too_large or any(smaller.tested_states for smaller in results.values())
+                evaluate = partial(_evaluate_cluster, evidence, row, cluster, excuses)
+                subject_name = f"crashes of {max(cluster.counts)} nodes"
                 with suppress(SpecError):  # The bounds of the first check may not suit this size.
-                    results[cluster], is_too_large = _evaluate_cluster(
-                        evidence, row, cluster, excuses, run, is_too_large=is_too_large
-                    )
+                    search = partial(evaluate, is_too_large=False)
+                    test = partial(evaluate, is_too_large=True)
+                    found = None if is_too_large else limit.attempt(f"search for the {subject_name}", search, run)
+                    found = found or limit.attempt(f"test of the {subject_name}", test, run, REQUIRED_SHARE)
+                    is_out_of_time = found is None
+                    if found is not None:
+                        results[cluster], is_too_large = found
     return results
 
 

@@ -7,8 +7,10 @@ from dataclasses import replace
 from functools import cached_property
 
 from oneleader.modelcheck.decide.search_plans import WITHIN_BOUNDS
-from oneleader.modelcheck.evidence.facts import Method, Proved, Refuted, Scope
+from oneleader.modelcheck.decide.time_limit import is_large
+from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Proved, Refuted, Scope, Tested
 from oneleader.modelcheck.evidence.ledger import Ledger
+from oneleader.modelcheck.evidence.outcome import Status
 from oneleader.modelcheck.evidence.table import Answer, Table
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.proof.explain.facts import describe_exclusion, state_recovery
@@ -17,7 +19,9 @@ from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.proof.trusted.scope import expand_size
 from oneleader.modelcheck.search.facts import state_verdicts, state_violations
+from oneleader.modelcheck.search.models import describe_bounds
 from oneleader.modelcheck.search.verdict import Exploration, Result, Verdict, attach_timely_results
+from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.semantics.properties import STANDARD_TEXTS
 from oneleader.modelcheck.traces.trace import Trace
@@ -26,7 +30,7 @@ from oneleader.report.node_settings import Deployment
 from oneleader.report.phrases import Sizes
 from oneleader.report.subject import Cluster, Subject
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Fault, FaultKind, Network, Property, PropertyKind, Protocol
+from oneleader.spec.protocol import LIVENESS_KINDS, Fault, FaultKind, Network, Property, PropertyKind, Protocol
 
 SOMEBODY_LEADS = "somebody leads"
 """A reachability property added to every spec, because one that never elects a leader is vacuously safe.
@@ -50,9 +54,12 @@ def add_leader_witness(protocol: Protocol) -> Protocol:
 
 def remove_leader_witness(trace: Trace) -> Trace:
     """Return the trace with the `SOMEBODY_LEADS` property removed from its protocol."""
-    protocol = trace.model.protocol
-    own = tuple(claim for claim in protocol.properties if claim.name != SOMEBODY_LEADS)
-    return replace(trace, model=replace(trace.model, protocol=replace(protocol, properties=own)))
+    return replace(trace, model=remove_witness_from_model(trace.model))
+
+
+def remove_witness_from_model(model: Model) -> Model:
+    own = tuple(claim for claim in model.protocol.properties if claim.name != SOMEBODY_LEADS)
+    return replace(model, protocol=replace(model.protocol, properties=own))
 
 
 @immutable
@@ -97,6 +104,7 @@ class Evidence:
         environment: The deployment that the author has described, if any.
         pace: The delays and the settings with which deadlines were tested and outages were measured.
         timely: The results of the timely runs.
+        needs_all_liveness: Whether a liveness search that a limit has ended leaves the verdict open for every size.
     """
 
     protocol: Protocol
@@ -118,6 +126,7 @@ class Evidence:
     environment: Environment | None = None
     pace: Pace = Pace()
     timely: tuple[TimelyResult, ...] = ()
+    needs_all_liveness: bool = False
 
     @property
     def subject(self) -> Subject:
@@ -161,7 +170,7 @@ class Evidence:
         )
         any_size = Scope.of_spec(protocol, expand_size(protocol, None))
         facts = (
-            *state_verdicts(attach_timely_results(self.verdicts, self.timely)),
+            *_state_checks(self),
             *(fact for fact in proofs if fact.name in known),
             *self.further,
             *self.compared,
@@ -182,6 +191,32 @@ class Evidence:
     @property
     def believed(self) -> tuple[ProvedProperties, ...]:
         return () if self.contradicted else self.proved
+
+
+def _state_checks(evidence: Evidence) -> Iterator[Fact]:
+    """Yield the facts of the checks. The timely runs stand in for a liveness search of a large size that was cut."""
+    optional = set() if evidence.needs_all_liveness else set(_iter_optional_questions(evidence))
+    passed = (result for result in evidence.timely if result.trace is None and not result.has_runtime_error)
+    tested = {(result.claim.name, result.model.sizes) for result in passed}
+    for fact in state_verdicts(attach_timely_results(evidence.verdicts, evidence.timely)):
+        if not isinstance(fact, Open) or (fact.name, fact.scope) not in optional:
+            yield fact
+        elif (fact.name, fact.scope.sizes) in tested:
+            yield Tested(fact.name, fact.scope, fact.method)
+        else:
+            yield replace(fact, is_optional=True)
+
+
+def _iter_optional_questions(evidence: Evidence) -> Iterator[tuple[str, Scope]]:
+    """Yield each liveness property of a large, safe model whose search has run out of time or memory."""
+    names = {claim.name for claim in evidence.protocol.properties if claim.kind in LIVENESS_KINDS}
+    for verdict in (verdict for verdict in evidence.verdicts if verdict.coverage.complete):
+        for search in (search for search in verdict.explorations if search.is_safe):
+            ended = {item.claim.name for item in search.liveness if item.stopped not in (Status.TIME, Status.MEMORY)}
+            for name in names - ended:
+                asked = (other for other in evidence.explorations if any(own.name == name for own in other.properties))
+                if is_large(search.model.sizes, (other.model.sizes for other in asked)):
+                    yield name, Scope.of_model(search.model, describe_bounds(search.model))
 
 
 def _keep_first(violations: Iterable[Refuted]) -> tuple[Refuted, ...]:

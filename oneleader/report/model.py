@@ -10,7 +10,7 @@ import msgspec
 from oneleader.modelcheck.render.table_json import RowPart
 from oneleader.tools.explorer.schema import Run
 
-FORMAT: Final = 9
+FORMAT: Final = 10
 
 
 class Part(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -459,7 +459,7 @@ class Report(Part, frozen=True, kw_only=True):
     `lease_terms` give the bounds under which one leader acts at a time.
     """
 
-    format: Literal[1, 2, 3, 4, 5, 6, 7, 8, 9] = 1
+    format: Literal[1, 2, 3, 4, 5, 6, 7, 8, 9, 10] = 1
     made_by: str
     tools: tuple[str, ...]
     asked: tuple[str, ...]
@@ -495,7 +495,7 @@ class Report(Part, frozen=True, kw_only=True):
     violation: str | msgspec.UnsetType = msgspec.UNSET
     """The trace file of a violation that was found outside the checks. A reader replays it instead of searching."""
     unfinished: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
-    """The questions of the checks for which the author had no time. A reader leaves them out too."""
+    """The questions for which the author had no time. A reader leaves them out too."""
     table: tuple[RowPart, ...] = ()
     """The table of properties against cluster sizes, in the form that `check --json` has."""
     overview: Overview | None = None

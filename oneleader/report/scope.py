@@ -25,6 +25,10 @@ class Scope:
         """Return whether the spec and the settings are judged as `check` and a node do by default today."""
         return True
 
+    def proves_first(self) -> bool:
+        """Return whether the proof replaces searches of every check, and large sizes need no liveness result."""
+        return True
+
     def get_memory_bytes(self) -> int:
         """Return the memory limit for the search of one size. Unlike a time limit, it does not depend on the load."""
         return 2**30
@@ -41,7 +45,7 @@ class Scope:
         return subject.row
 
     def list_unfinished(self) -> tuple[str, ...]:
-        """Return the questions to leave out of the checks, as `TimeLimit` names them."""
+        """Return the questions to leave out, as `TimeLimit` names them."""
         return ()
 
     def list_checks(self, protocol: Protocol) -> tuple[Check, ...]:

@@ -1,4 +1,4 @@
-"""The default time limit of `check`, `upgrade` and `report`, and what they show and keep."""
+"""The default time limit of `check`, `upgrade`, `compare` and `report`, and what they show and keep."""
 
 import json
 import math
@@ -12,9 +12,12 @@ import pytest
 
 from oneleader import api
 from oneleader.api.checking import plan_checks, run_checks
+from oneleader.api.proving import ProofSession
 from oneleader.cli.checking import check
 from oneleader.cli.nodes import upgrade
 from oneleader.cli.reporting import build, report
+from oneleader.cli.shared import time_limit
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.decide.time_limit import TimeLimit
 from oneleader.modelcheck.evidence.table import Mark
@@ -23,9 +26,13 @@ from oneleader.modelcheck.render.interim import describe_known_sizes
 from oneleader.modelcheck.search.random_runs import timely_runs
 from oneleader.modelcheck.search.schedule import attempts, conclusions
 from oneleader.modelcheck.search.schedule.stages import walks
+from oneleader.report import crashes
 from oneleader.report.checker import Checker
+from oneleader.report.model import ClaimStatus
 from oneleader.report.verify import parse_report
+from oneleader.sizing.compare import stages as comparison_stages
 from tests.cli.elections import SOUND
+from tests.cli.test_shared_evidence import ONLY_FIXED_SIZES
 from tests.compiler import needs_compiler
 from tests.golden import assert_golden
 from tests.modelcheck.search.advice.test_coverage_gaps import CROWD, TRIO
@@ -229,10 +236,66 @@ def test_reader_confirms_a_report_whose_checks_ran_out_of_time(slow, stages, mon
     monkeypatch.setattr(Checker, "seek_violation", lambda _: None)
     monkeypatch.setattr("oneleader.report.build.evaluate_crashes", lambda *_, **__: {})
     assert write("--with", "checks") == (0, False)
-    assert write() == (3, True)
+    assert write() == (3 if slow == "3 nodes" else 0, True)  # No answer needs the liveness of the larger size.
     is_author = False
     result = run_cli("report", "--check", "my.html", "--jobs", "1")
     assert result.returncode == 0, result.stdout
+
+
+@pytest.fixture
+def overrun(monkeypatch):
+    """Provide a way to let a function take an hour. The limit of the commands is too long to be reached otherwise."""
+    hours = []
+
+    def delay(original, applies=lambda *_, **__: True):
+        def delayed(*arguments, **options):
+            hours.append(applies(*arguments, **options))
+            return original(*arguments, **options)
+
+        return delayed
+
+    monkeypatch.setattr(time_limit, "DEFAULT_SECONDS", 1800.0)
+    monkeypatch.setattr(time, "monotonic", lambda original=time.monotonic: original() + 3600 * sum(hours))
+    return delay
+
+
+@pytest.mark.usefixtures("reused_results")
+def test_report_that_runs_out_of_time_keeps_the_earlier_proof_and_tests_the_crashes(overrun, monkeypatch):
+    def is_new(session, *_):
+        return session.task.options.sizes != (3,)
+
+    def is_search(*_, is_too_large):
+        return not is_too_large
+
+    Path("my.elect").write_text(ONLY_FIXED_SIZES)
+    assert run_cli("prove", "my.elect", "--nodes", "3", "--jobs", "1").returncode == 0
+    with monkeypatch.context() as patch:
+        patch.setattr(ProofSession, "prove", overrun(ProofSession.prove, is_new))
+        patch.setattr(crashes, "_evaluate_cluster", overrun(crashes._evaluate_cluster, is_search))
+        result = run_cli("report", "my.elect", "-o", "my.html", "--jobs", "1")
+    written = parse_report(Path("my.html").read_text()).report
+    assert (result.returncode, written.standing) == (0, ClaimStatus.PROVED)
+    assert {"proof", "search for the crashes of 3 nodes"} <= set(written.unfinished)
+    assert "oneleader report my.elect --out my.html --jobs 1 --total-time inf" in " ".join(result.stdout.split())
+    checked = run_cli("report", "--check", "my.html", "--jobs", "1")
+    assert checked.returncode == 0, checked.stdout
+
+
+@pytest.mark.parametrize(
+    ("slow", "status", "evidence"), [("check_source", 3, "none"), ("check_after", 0, "tested")], ids=["early", "late"]
+)
+def test_comparison_that_runs_out_of_time_has_the_grades_that_it_has_reached(
+    slow, status, evidence, overrun, monkeypatch
+):
+    monkeypatch.setattr(budgets, "BRIEF_COMPARISON_STATES", 5)
+    monkeypatch.setattr(budgets, "MIN_COMPARISON_STATES", 5)
+    monkeypatch.setattr(comparison_stages, slow, overrun(getattr(comparison_stages, slow)))
+    options = "--zones", "1,1,1", "--trials", "5", "--samples", "10", "--no-prove", "--jobs", "1", "--json"
+    result = run_cli("compare", "my.elect", *options)
+    (size,) = json.loads(result.stdout)["sizes"]
+    assert (result.returncode, size["evidence"], size["election"]["trials"]) == (status, evidence, 5)
+    assert (size["check"]["safety"] is None) == (status == 3)
+    assert "--total-time inf" in result.stdout
 
 
 @pytest.mark.usefixtures("default_walks")

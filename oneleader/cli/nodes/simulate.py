@@ -5,9 +5,8 @@ from __future__ import annotations
 import json
 import math
 import shlex
-from dataclasses import fields, replace
+from dataclasses import replace
 
-from click import get_current_context
 from click.exceptions import Exit
 
 from oneleader.cli.nodes.excluded_faults import exclude_faults
@@ -26,6 +25,7 @@ from oneleader.cli.output.formats import CHART
 from oneleader.cli.output.saved_runs import save_mixed_run, save_run
 from oneleader.cli.shared.distribution import exit_on_cluster_error
 from oneleader.cli.shared.nodes_option import resolve_sizes
+from oneleader.cli.shared.repetition import iter_option_words
 from oneleader.cli.shared.resume import open_run
 from oneleader.cli.shared.simulation_options import parse_cluster_row, parse_given_values, parse_timer_durations
 from oneleader.given_values import convert_for_nodes, describe_given_values
@@ -210,13 +210,7 @@ def _print_failure(failure: FailingRun, request: SimulateOptions) -> None:
 def _format_reproduction_command(request: SimulateOptions, seed: int) -> str:
     """Return the command line that reproduces the run with this seed."""
     words = ["oneleader", "simulate", str(request.spec), "--seed", str(seed), "--runs", "1"]
-    flags = {parameter.name: parameter.opts[0] for parameter in get_current_context().command.params}
-    for option in fields(request):
-        value = getattr(request, option.name)
-        if option.name not in NOT_REPEATED and value != option.default:
-            for each in value if isinstance(value, tuple) else (value,):
-                words += [flags[option.name], str(each)]
-    return shlex.join(words)
+    return shlex.join((*words, *iter_option_words(request, NOT_REPEATED)))
 
 
 def _format_summary(protocol: Protocol, result: CampaignResult) -> str:

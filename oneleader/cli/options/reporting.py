@@ -133,6 +133,15 @@ class ReportOptions(EnvironmentOptions):
             shown="20 CPU seconds, or no limit with --nodes any",
         ),
     ] = None
+    total_seconds: Annotated[
+        float | None,
+        Option(
+            "Limit the time of the proofs and the checks together. `inf` means no limit.",
+            ("--total-time",),
+            metavar="SECONDS",
+            shown="60, unless the variable CI is set, or with --resume or --with checks",
+        ),
+    ] = None
     jobs: Jobs = None
     resume: Resume = None
     progress: Annotated[bool | None, PROGRESS] = None

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import shlex
 import sys
+import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
@@ -29,9 +30,11 @@ from oneleader.cli.output.proof_progress import print_interim, skip_repeats
 from oneleader.cli.reporting.build import EXIT_UNKNOWN, build_report
 from oneleader.cli.reporting.configured_scope import require_within_scope
 from oneleader.cli.reporting.inputs import read_author_inputs, read_without_directory
+from oneleader.cli.shared.repetition import iter_option_words
 from oneleader.cli.shared.resume import open_run
-from oneleader.cli.shared.time_limit import get_default_seconds
+from oneleader.cli.shared.time_limit import choose_deadline, format_continuation
 from oneleader.modelcheck.base.run import Origin, RunContext
+from oneleader.modelcheck.decide.time_limit import TimeLimit
 from oneleader.modelcheck.proof.search.attempts import ProofOptions
 from oneleader.modelcheck.proof.search.default_sizes import choose_proof_sizes
 from oneleader.modelcheck.proof.trusted.answers import UNKNOWN
@@ -40,8 +43,8 @@ from oneleader.modelcheck.proof.trusted.scope import expand_size
 from oneleader.modelcheck.render.labels import name_property
 from oneleader.modelcheck.render.proof.as_text import describe_announcement
 from oneleader.outputs import kinds
-from oneleader.report.build import COMPARISON, FIRST_CHECK, REFUTATIONS
-from oneleader.report.certificates import DEFAULT_OPTIONS, FalseClauseError, start_certificate
+from oneleader.report.build import CHECKS, COMPARISON, FIRST_CHECK, REFUTATIONS
+from oneleader.report.certificates import DEFAULT_OPTIONS, PROOF, FalseClauseError, start_certificate
 from oneleader.report.html import render_page
 from oneleader.report.markdown import render_markdown
 from oneleader.report.model import (
@@ -58,6 +61,8 @@ from oneleader.spec.protocol import Protocol
 from oneleader.spec.shell import quote_path
 
 HTML, MARKDOWN, PDF = FORMATS
+PROOF_SHARE, CHECKS_SHARE = 0.65, 0.25
+"""The share of the time limit after which the proof ends, and the least that the later work gets."""
 
 
 def run(request: ReportOptions) -> None:
@@ -91,13 +96,14 @@ def _write_report(
     requested_parts |= {COMPARISON} if request.given else set()
     requested_parts |= set() if request.search_seconds is None else {FIRST_CHECK}
     options = _choose_proof_options(protocol, request)
+    limit, proof_deadline = _divide_time(request, requested_parts)
     with exit_on_error(str(request.clauses)):
         extended = None if request.clauses is None else add_clauses(protocol, request.clauses)
     try:
         with (
             _keep_results(request) as (on_result, listener),
             start_certificate(
-                protocol, context, REFUTATIONS in requested_parts, options, extended, listener
+                protocol, context, REFUTATIONS in requested_parts, options, extended, listener, proof_deadline, limit
             ) as certify,
         ):
             built = build_report(
@@ -107,7 +113,7 @@ def _write_report(
                 context,
                 given=request.given,
                 author=author,
-                seconds=get_default_seconds() if request.resume is None else math.inf,
+                limit=limit,
                 on_result=on_result,
             )
         if built.found.deployment is not None and not built.table.exit_status:
@@ -126,12 +132,25 @@ def _write_report(
             print_prose(load_wording().format(report.claims[0].text))
             print_prose(*summarize_report(report, measure_terminal(sys.stdout), is_for_author=True))
             if report.unfinished:
-                print_prose("The checks did not finish within a minute. To let them finish, add --with checks.")
-            if report.standing is ClaimStatus.CHECKED:
+                words = iter_option_words(request, ("spec", "total_seconds", "progress", "jobs"))
+                command = format_continuation(("report", request.spec or PRODUCTION, *words), request.jobs)
+                print_prose(f"The time limit has left some results out. To add them, run: {command}")
+            if report.standing is ClaimStatus.CHECKED and PROOF not in limit.unfinished:
                 print_prose(f"To see why there is no proof, run: {_format_prove_command(request)}")
             next_step = f" A reviewer can verify it with: oneleader report --check {quote_path(out)}"
             print_prose(f"Saved the report to {out}.{next_step if form == HTML else ''}")
     raise Exit(built.table.exit_status)
+
+
+def _divide_time(request: ReportOptions, parts: frozenset[str]) -> tuple[TimeLimit, float]:
+    """Return the limit of the report and the end of its proof. A proof that the user describes has only its own."""
+    deadline = choose_deadline(request.total_seconds, has_default=request.resume is None and CHECKS not in parts)
+    now = time.monotonic()
+    seconds = deadline - now
+    wishes = request.sizes, request.clauses, request.search_seconds, request.recovery_seconds
+    if request.total_seconds is None and (REFUTATIONS in parts or any(wish is not None for wish in wishes)):
+        return TimeLimit(deadline, reserve=seconds), math.inf
+    return TimeLimit(deadline, reserve=CHECKS_SHARE * seconds), now + PROOF_SHARE * seconds
 
 
 def _format_prove_command(request: ReportOptions) -> str:

@@ -93,6 +93,7 @@ def check_report(request: ReportOptions) -> NoReturn:
         ("nodes", request.sizes is not None),
         ("search-time", request.search_seconds is not None),
         ("recovery-time", request.recovery_seconds is not None),
+        ("total-time", request.total_seconds is not None),
         *((flag, True) for flag in list_environment_flags(request)),
     ):
         if value:

@@ -16,6 +16,7 @@ from oneleader.report.earlier.formats import (
     FIRST_FORMAT_WITH_DESIGN,
     FIRST_FORMAT_WITH_ENVIRONMENT,
     FIRST_FORMAT_WITH_LOSSES,
+    FIRST_FORMAT_WITH_PROOF_FIRST,
     FIRST_FORMAT_WITH_SUBJECT,
     FIRST_FORMAT_WITH_TABLE,
 )
@@ -58,6 +59,9 @@ class StatedScope(Scope):
 
     def is_strict(self) -> bool:
         return self.stored.format >= FIRST_FORMAT_WITH_TABLE
+
+    def proves_first(self) -> bool:
+        return self.stored.format >= FIRST_FORMAT_WITH_PROOF_FIRST
 
     def get_memory_bytes(self) -> int:
         return super().get_memory_bytes() if self.is_strict() else 2**28

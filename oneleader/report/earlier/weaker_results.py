@@ -17,7 +17,7 @@ from oneleader.modelcheck.liveness.models.bounded_response_model import EXTRA_LI
 from oneleader.modelcheck.liveness.results import LivenessResult
 from oneleader.modelcheck.search.verdict import Exploration, PropertyResult, Result, Verdict
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
-from oneleader.report.earlier.formats import FIRST_FORMAT_WITH_TABLE
+from oneleader.report.earlier.formats import FIRST_FORMAT_WITH_PROOF_FIRST, FIRST_FORMAT_WITH_TABLE
 from oneleader.report.earlier.lost_messages import remove_conditions
 from oneleader.report.evidence import Evidence
 from oneleader.report.model import (
@@ -48,7 +48,7 @@ def restrict_evidence(stored: Report, evidence: Evidence) -> Evidence:
     """Return the evidence with each search undecided that the stored report calls unknown."""
     checks = {check.name: check for check in stored.checks if check.answer == Answer.UNKNOWN.value}
     verdicts = (
-        _restrict_verdict(verdict, checks[verdict.check])
+        _restrict_verdict(verdict, checks[verdict.check], keeps_open=stored.format >= FIRST_FORMAT_WITH_PROOF_FIRST)
         if verdict.check in checks and verdict.answer is not Answer.VIOLATED
         else verdict
         for verdict in evidence.verdicts
@@ -95,8 +95,12 @@ def _shorten_links(verdict: Verdict, stored: Report) -> Verdict:
     return replace(verdict, explorations=tuple(searches))
 
 
-def _restrict_verdict(verdict: Verdict, stored: CheckSection) -> Verdict:
-    searches = tuple(map(_restrict_search, verdict.explorations, stored.explored))
+def _restrict_verdict(verdict: Verdict, stored: CheckSection, *, keeps_open: bool) -> Verdict:
+    """If it `keeps_open` searches as they are, the reader has left out the same questions as the author."""
+    searches = tuple(
+        search if keeps_open and search.answer is Answer.UNKNOWN else _restrict_search(search, row)
+        for search, row in zip(verdict.explorations, stored.explored, strict=False)
+    )
     skipped = (*(search.model for search in verdict.explorations[len(searches) :]), *verdict.skipped_models)
     return replace(verdict, explorations=searches, answer=Answer.UNKNOWN, skipped_models=skipped)
 

@@ -31,6 +31,8 @@ from oneleader.sizing.compare.sizes import check_after
 from oneleader.sizing.compare.tolerance import evaluate_tolerance
 from oneleader.spec.protocol import Check, Protocol, Row
 
+UNTRIED_PROOF_SHARE = 0.7
+
 # Safety
 
 
@@ -211,7 +213,10 @@ def search_for_proof(record: Record, run: RunContext) -> str:
     is_refuted = record.smallest.best_check.answer is Answer.VIOLATED or record.smallest.refuting_run is not None
     run.report("proving safety and fault tolerance")
     is_likely = record.is_promising or all(map(record.is_proved, record.cells.values()))
+    if not record.is_proved(record.smallest):  # It may well fail, and the searches then need their time.
+        run = run.take_share(UNTRIED_PROOF_SHARE)
     record.prover.search(run.quiet(), may_infer=bool(record.request.prove) or (is_likely and not is_refuted))
+    record.is_out_of_time |= run.is_expired
     return _describe_proofs(record)
 
 

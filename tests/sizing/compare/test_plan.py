@@ -12,6 +12,7 @@ from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.fault_tolerance import engines
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, ScenarioResult
+from oneleader.modelcheck.proof.search import own_clauses
 from oneleader.sizing.compare import run, safety, stages
 from oneleader.sizing.compare.proofs import Prover
 from tests.cli.test_shared_evidence import CORRECT
@@ -50,13 +51,26 @@ def test_every_size_has_a_cheap_answer_before_any_long_work(monkeypatch):
         *("preliminary table", "search for a violation 3"),
         *("trial of the election proof", "search before a proof 3", "invariant inference"),
         "search for a violation 4",
-        *("model check 3", "tolerance 3", "model check 4", "tolerance 4"),
+        *("model check 3", "model check 4", "tolerance 3", "tolerance 4"),
     ]
 
 
 def test_stored_invariant_replaces_the_samples_and_the_walks():
     _, names = compare(api.load("raft"), nodes=[3], bounds="term <= 1")
     assert names == ["known invariants", "model check 3", "tolerance 3"]
+
+
+@pytest.mark.usefixtures("reused_results")
+def test_summary_starts_no_search_that_an_earlier_proof_answers(monkeypatch):
+    protocol, log = api.parse(CORRECT), []
+    assert api.prove(protocol, sizes=[3], jobs=1).answer == "proved"
+    monkeypatch.setattr(own_clauses, "prove_from_stored", lambda *_: None)
+    monkeypatch.delattr(Prover, "search")
+    context = RunContext(jobs=1, on_stage=log.append)
+    result = compare_sizes(protocol, Question(nodes=[3], **QUICK), context, on_size=lambda *_: None, is_brief=True)
+    assert [stage.name for stage in log if stage.name not in ALWAYS] == ["known invariants", "tolerance"]
+    (size,) = result.to_json()["sizes"]
+    assert (result.exit_status, size["proof"]["status"], size["evidence"]) == (0, "proved", "proved")
 
 
 @pytest.mark.parametrize("jobs", [1, 2])
