@@ -93,6 +93,10 @@ class Checker:
         return any(verdict.answer is Answer.VIOLATED for verdict in self.verdicts)
 
     @property
+    def _listener(self) -> Listener:
+        return Listener(on_size=lambda searches: self.on_result(describe_passed_size(searches)))
+
+    @property
     def _options(self) -> Options:
         return Options(
             Limits(self.run.jobs, self.memory_bytes, run=self.run),
@@ -121,7 +125,7 @@ class Checker:
                     reuses_searches=False,
                     proofs=proofs,
                     evidence=list(iter_earlier_results(self.protocol, check, options, proofs)),
-                    listener=Listener(on_size=lambda searches: self.on_result(describe_passed_size(searches))),
+                    listener=self._listener,
                 )
                 inquiry = Inquiry(request, open_ledger(self.protocol, run))  # The witness is no part of the spec.
                 inquiry.follow(plan_repeatable_check(self.time_limit, is_thorough=self.scope.is_thorough), run)
@@ -157,6 +161,7 @@ class Checker:
             timely=WalkScope(),
             model_seconds=budgets.PREFLIGHT_CHECK_SECONDS,
             proofs=recall_proofs(protocol, self.run),
+            listener=self._listener,
         )
         inquiry = decide(request, CHEAP_SEARCH, self.run.labelled("testing"))
         raise_if_interrupted(inquiry)

@@ -198,11 +198,8 @@ def _keep_results(request: ReportOptions) -> Iterator[tuple[Callable[[str], None
             ProofListener(lambda news: lines.append(describe_announcement(news)), show_interim, keep_open_properties),
         )
     except KeyboardInterrupt:
-        print_note(
-            "\n  ".join(
-                ("interrupted, so no report was written; this is the result so far", *(lines or ["nothing is decided"]))
-            )
-        )
+        results = dict.fromkeys(lines) or ["nothing is decided"]
+        print_note("\n  ".join(("interrupted, so no report was written; this is the result so far", *results)))
         print_note("to get a report without waiting for a proof, pass --search-time")
         raise
 
