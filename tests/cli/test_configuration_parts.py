@@ -14,6 +14,7 @@ from oneleader.modelcheck.search.advice.minimal_faults import find_minimal_fault
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions, Options
 from oneleader.modelcheck.search.schedule.checks import run_check
+from oneleader.sizing.compare.check_results import find_answer, find_safety
 from oneleader.sizing.compare.sizes import check_after
 from oneleader.spec.analysis.founders import founders_among
 from oneleader.spec.configuration import Configuration, configure_row, format_restrictions
@@ -231,5 +232,5 @@ def test_bmc_names_the_founders_in_json(tmp_path):
 
 def test_compare_tries_the_founders_of_every_row():
     protocol = api.parse(write_specs("founders")[0] + "check grown: 2 nodes, 1 founders\n")
-    summary = check_after(None, protocol, protocol.checks[0].rows[0], 3, PYTHON)
-    assert (summary.answer, summary.safety) == (Answer.VIOLATED, None)
+    facts = check_after(None, protocol, protocol.checks[0].rows[0], 3, PYTHON)
+    assert (find_answer(facts), find_safety(facts)) == (Answer.VIOLATED, None)

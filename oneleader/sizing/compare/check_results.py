@@ -1,20 +1,22 @@
-"""Model check one cluster size and summarize the result for a comparison."""
+"""Model check one cluster size for a comparison, and state the result as facts."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import field, replace
 
 from oneleader.modelcheck.base import budgets
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.compilation_check.requests import request_constants_check
 from oneleader.modelcheck.decide.single_models import explore_in_row
-from oneleader.modelcheck.evidence.facts import Method, Refuted, Scope
+from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Refuted, Scope, Searched, Tested
 from oneleader.modelcheck.evidence.outcome import Status, raise_if_interrupted
+from oneleader.modelcheck.evidence.scopes import list_safety_questions
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.needs import Need
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import Options
-from oneleader.modelcheck.search.reuse import recall_or_compute
+from oneleader.modelcheck.search.reuse import recall, remember
 from oneleader.modelcheck.search.verdict import Exploration, Result, collect_needs
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.source_check.pending import defer_checks, wait_for_checks
@@ -38,47 +40,86 @@ class SafetyScope:
 
 
 @immutable
-class CheckSummary:
-    """The result of model checking one size.
+class Figures:
+    """The detail of the one fact that has no property, or of a violation, which is the result of a size's searches.
 
     `states` counts the explored states, after the symmetry reduction that `symmetry` describes. `is_whole` is true if
     the search covered every state within the bounds. `needs` has the conditions of the `recovers` properties, by name.
-    `tested` names those that `answer` does not cover. `safety` is None unless safety is known to hold in some runs.
-    `violated` names a property that is false.
+    `tested` names those that were only tested.
     """
 
     states: int = 0
     is_whole: bool = False
     symmetry: str = ""
     engine: str = "none"
-    answer: Answer = Answer.UNKNOWN
     reason: str = ""
     seconds: float = 0.0
     needs: Mapping[str, tuple[Need, ...]] = field(default_factory=dict)
     tested: tuple[str, ...] = ()
-    safety: SafetyScope | None = None
-    violated: str = ""
 
 
-UNCHECKED = CheckSummary()
+type Facts = tuple[Fact, ...]
+"""What the searches of one size have established. A later fact about safety takes the place of an earlier one."""
+
+
+def state_safety(protocol: Protocol, sizes: tuple[int, ...], scope: SafetyScope = SafetyScope()) -> Facts:
+    """Return a fact for each safety property. Runs of a limited length are only a test, whose detail is that length."""
+    kind = Searched if scope.steps is None else Tested
+    return tuple(
+        kind(name, replace(own, bounds=scope.lower_bounds), Method.SEARCH, detail=scope.steps)
+        for name, own in list_safety_questions(protocol, sizes)
+    )
+
+
+def state_unknown(protocol: Protocol, sizes: tuple[int, ...], figures: Figures) -> Open:
+    return Open("", Scope.of_spec(protocol, sizes), Method.SEARCH, figures.reason, detail=figures)
+
+
+def state_violation(search: Exploration, figures: Figures) -> Refuted:
+    """Return the violation that a search has found. Its run is in the store of the ledger."""
+    names = (entry.name for entry in search.properties if entry.result is Result.VIOLATED)
+    violation = None if search.trace is None else search.trace.violation
+    name = next(names, "") if violation is None else violation.property
+    return Refuted(name, Scope.of_model(search.model), Method.SEARCH, search.reason, detail=figures)
+
+
+def list_refuted(facts: Facts) -> list[Refuted]:
+    return [fact for fact in facts if isinstance(fact, Refuted)]
+
+
+def find_answer(facts: Facts) -> Answer:
+    if list_refuted(facts):
+        return Answer.VIOLATED
+    return Answer.HOLDS if any(isinstance(fact, Searched) and not fact.name for fact in facts) else Answer.UNKNOWN
+
+
+def find_figures(facts: Facts) -> Figures:
+    return next((fact.detail for fact in reversed(facts) if isinstance(fact.detail, Figures)), Figures())
+
+
+def find_safety(facts: Facts) -> SafetyScope | None:
+    """Return the runs in which safety is known to hold, if there are any."""
+    for fact in reversed(facts):
+        if isinstance(fact, Searched | Tested) and fact.name:
+            return SafetyScope(fact.scope.bounds, fact.detail if isinstance(fact.detail, int) else None)
+    return None
+
+
+def recall_or_search(
+    inputs: object, protocol: Protocol, search: Callable[[], Facts], is_final: Callable[[Facts], bool], run: RunContext
+) -> Facts:
+    """Return the stored facts, or else search. They share the spec's faults, whose lines a new comment moves."""
+    facts: Facts | None = recall(inputs, run, protocol.faults)
+    if facts is None:
+        facts = search()
+        if find_figures(facts).engine == "native" and is_final(facts) and not run.is_expired:
+            remember(inputs, facts, run, protocol.faults)
+    return facts
 
 
 def build_size_models(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> list[Model]:
     """Return the models that `check_size` explores. Raises SpecError."""
     return build_models(protocol, Check("compare", (replace(row, sizes=(sizes,)),)), options, merges_orders=True)
-
-
-def state_violation(summary: CheckSummary, model: Model) -> list[Refuted]:
-    """Return the violation that the searches of a size have found, if any."""
-    is_violated = summary.answer is Answer.VIOLATED
-    return [Refuted(summary.violated, Scope.of_model(model), Method.SEARCH, summary.reason)] if is_violated else []
-
-
-def name_violation(search: Exploration) -> str:
-    """Return the property that a search has found to be false, or an empty string."""
-    if search.trace is not None and search.trace.violation is not None:
-        return search.trace.violation.property
-    return next((entry.name for entry in search.properties if entry.result is Result.VIOLATED), "")
 
 
 def _explore_confirmed(protocol: Protocol, model: Model, row: Row, options: Options) -> Exploration:
@@ -90,7 +131,7 @@ def _explore_confirmed(protocol: Protocol, model: Model, row: Row, options: Opti
     return result
 
 
-def check_size(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> CheckSummary:
+def check_size(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> Facts:
     """Check every model of one size and return the most severe result.
 
     Raises:
@@ -99,14 +140,16 @@ def check_size(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Op
         KeyboardInterrupt: The search was interrupted.
     """
 
-    def is_final(summary: CheckSummary) -> bool:
-        return summary.answer is not Answer.VIOLATED and summary.engine == "native" and not options.limits.seconds
+    def is_final(facts: Facts) -> bool:
+        return not list_refuted(facts) and not options.limits.seconds
 
     inputs = "compared size", protocol, row, sizes, replace(options, checkpoint_directory=None).with_limits(threads=1)
-    return recall_or_compute(inputs, lambda: _check_models(protocol, row, sizes, options), is_final, options.run)
+    return recall_or_search(
+        inputs, protocol, lambda: _check_models(protocol, row, sizes, options), is_final, options.run
+    )
 
 
-def _check_models(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> CheckSummary:
+def _check_models(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> Facts:
     # State counts are compared between sizes, so partial-order reduction must not merge states.
     options = replace(options, choice=replace(options.choice, reduced_after=None))
     # Each assignment of constants has its own model, as do properties that exclude some faults.
@@ -128,16 +171,19 @@ def _check_models(protocol: Protocol, row: Row, sizes: tuple[int, ...], options:
     is_safe = len(explorations) == len(models) and all(item.is_safe for item in explorations)
     if is_safe:
         request_constants_check(models, options.run)
-    return CheckSummary(
-        outcome.states if outcome is not None else 0,
-        outcome is not None and outcome.status is Status.EXHAUSTED,
-        worst.symmetry,
-        worst.engine,
-        worst.answer,
-        worst.reason,
-        outcome.seconds if outcome is not None else 0.0,
-        collect_needs(explorations),
-        tuple(dict.fromkeys(name for exploration in explorations for name in exploration.tested)),
-        SafetyScope() if is_safe else None,
-        name_violation(worst),
+    figures = Figures(
+        states=outcome.states if outcome is not None else 0,
+        is_whole=outcome is not None and outcome.status is Status.EXHAUSTED,
+        symmetry=worst.symmetry,
+        engine=worst.engine,
+        reason=worst.reason,
+        seconds=outcome.seconds if outcome is not None else 0.0,
+        needs=collect_needs(explorations),
+        tested=tuple(dict.fromkeys(name for exploration in explorations for name in exploration.tested)),
     )
+    safety = state_safety(protocol, sizes) if is_safe else ()
+    if worst.answer is Answer.VIOLATED:
+        return state_violation(worst, figures), *safety
+    if worst.answer is Answer.UNKNOWN:
+        return state_unknown(protocol, sizes, figures), *safety
+    return Searched("", Scope.of_spec(protocol, sizes), Method.SEARCH, detail=figures), *safety

@@ -5,7 +5,7 @@ from __future__ import annotations
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.needs import describe_needs
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
-from oneleader.sizing.compare.check_results import SafetyScope
+from oneleader.sizing.compare.check_results import SafetyScope, find_answer, find_safety
 from oneleader.sizing.compare.evidence import describe_scope
 from oneleader.sizing.compare.number_format import format_crashes
 from oneleader.sizing.compare.quorums import compute_quorum
@@ -42,13 +42,13 @@ def describe_tolerance(record: Record, cells: Cells) -> str:
 
 
 def describe_safety(record: Record, cells: Cells) -> str:
-    check = cells.best_check
+    safety = find_safety(cells.best_check)
     if record.list_violations(cells):
         return "a property is violated"
     if record.is_proved(cells):
         return PROVED
-    if check.safety is not None and check.safety != SafetyScope():
-        return describe_scope(check.safety, record.request.assumptions.within)
-    if check.safety is not None or check.answer is Answer.HOLDS:
+    if safety is not None and safety != SafetyScope():
+        return describe_scope(safety, record.request.assumptions.within)
+    if safety is not None or find_answer(cells.best_check) is Answer.HOLDS:
         return Answer.HOLDS.value
     return UNDECIDED if cells.checked is None else Answer.UNKNOWN.value

@@ -12,11 +12,11 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS
 from oneleader.modelcheck.render.conditions import describe_timely_findings
 from oneleader.modelcheck.search.schedule.tasks import NO_ANSWER
 from oneleader.sizing.compare import stages, trial_job
+from oneleader.sizing.compare.check_results import find_figures, find_safety, list_refuted
 from oneleader.sizing.compare.interim import describe_safety, describe_tolerance
 from oneleader.sizing.compare.record import Cells, Record
 from oneleader.spec.immutable import immutable
@@ -101,14 +101,14 @@ def _may_prevent_proof(record: Record, cells: Cells) -> bool:
 
     A proof shortens the checks, so a stored one must not hide a dead end that would have prevented its search.
     """
-    is_known = cells.has_stored_check or record.is_fully_proved(cells)
-    is_open = not is_known and cells.best_check.answer is not Answer.VIOLATED
+    is_known = cells.stored or record.is_fully_proved(cells)
+    is_open = not is_known and not list_refuted(cells.best_check)
     return cells is record.smallest and is_open and (record.is_promising or _has_unasked_proof(record))
 
 
 def _needs_lowest_bounds(record: Record, cells: Cells) -> bool:
     """Return whether a size would have no answer about safety if the time ran out during the long work."""
-    safety = cells.best_check.safety
+    safety = find_safety(cells.best_check)
     is_open = (safety is None or safety.steps is not None) and not record.is_proved(cells)
     return record.deadline < math.inf and is_open and not _is_violated(record, cells)
 
@@ -117,7 +117,8 @@ def _needs_model_check(record: Record, cells: Cells) -> bool:
     """Return whether a search could decide more than the proofs, or its number of states is shown."""
     if not record.request.is_brief or not all(map(record.is_proved, record.cells.values())):
         return True
-    is_hopeless = any(other.checked is not None and not other.checked.is_whole for other in record.list_smaller(cells))
+    smaller = record.list_smaller(cells)
+    is_hopeless = any(other.checked and not find_figures(other.checked).is_whole for other in smaller)
     return not (is_hopeless or record.is_fully_proved(cells))
 
 
@@ -153,7 +154,7 @@ def _show_tolerance(record: Record, _: RunContext) -> str:
 
 
 def _describe_stored(record: Record, cells: Cells) -> str:
-    return describe_safety(record, cells) if cells.has_stored_check or cells.earlier_run else NO_ANSWER
+    return describe_safety(record, cells) if cells.stored or cells.earlier_run else NO_ANSWER
 
 
 def _describe_refutation(record: Record, cells: Cells) -> str:
@@ -199,7 +200,7 @@ PLAN: Plan = (
     SpecStage(
         "withdrawal of the proofs",
         stages.withdraw_proofs,
-        lambda record: _has_unasked_proof(record) and record.smallest.best_check.answer is Answer.VIOLATED,
+        lambda record: _has_unasked_proof(record) and bool(list_refuted(record.smallest.best_check)),
     ),
     Round((REFUTATION, TIMELY_RUNS)),
     Round((SizeStage("model check", stages.check, _needs_model_check),)),

@@ -11,7 +11,6 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Proved, Refuted, Scope, state_run
 from oneleader.modelcheck.evidence.ledger import Ledger
 from oneleader.modelcheck.evidence.scopes import proves_size
-from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.fault_tolerance.models import build_scenario_model
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.fault_tolerance.scenarios import Scenario, ScenarioResult, iter_crash_scenarios
@@ -20,7 +19,7 @@ from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS,
 from oneleader.modelcheck.search.random_runs.timely_runs import may_have_findings
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.sizing.compare.check_results import UNCHECKED, CheckSummary, SafetyScope, state_violation
+from oneleader.sizing.compare.check_results import Facts, find_figures, find_safety, list_refuted, state_unknown
 from oneleader.sizing.compare.proofs import Prover, find_violation
 from oneleader.sizing.compare.quorums import compute_quorum
 from oneleader.sizing.compare.request import Listener, Request
@@ -58,7 +57,7 @@ class Cells:
     """What the searches have found out about one size. A field is None until a stage has filled it.
 
     Attributes:
-        has_stored_check: Whether an earlier `check` has covered the size.
+        stored: What an earlier `check` has established about safety.
         brief: What brief searches show about safety.
         whole: The model check with the full limits, if the proofs had to wait for it.
         checked: The final model check.
@@ -69,10 +68,10 @@ class Cells:
 
     nodes: int
     sizes: tuple[int, ...]
-    has_stored_check: bool = False
-    brief: CheckSummary | None = None
-    whole: CheckSummary | None = None
-    checked: CheckSummary | None = None
+    stored: Facts = ()
+    brief: Facts | None = None
+    whole: Facts | None = None
+    checked: Facts | None = None
     tolerance: ToleranceEvidence | None = None
     earlier_run: Trace | None = None
     has_sought_violation: bool = False
@@ -80,20 +79,17 @@ class Cells:
     timely: tuple[TimelyResult, ...] | None = None
 
     @property
-    def best_check(self) -> CheckSummary:
+    def best_check(self) -> Facts:
         """The check that says the most. Nothing replaces a violation."""
         checks = [check for check in (self.checked, self.whole, self.brief) if check is not None]
-        violations = (check for check in checks if check.answer is Answer.VIOLATED)
-        if (decided := next(violations, self.checked)) is not None:
+        if (decided := next(filter(list_refuted, checks), self.checked)) is not None:
             return decided
-        if self.has_stored_check:
-            return replace(UNCHECKED, safety=SafetyScope())
-        return next((check for check in checks if check.safety is not None), UNCHECKED)
+        return next(filter(find_safety, (self.stored, *checks)), ())
 
     @property
     def is_small(self) -> bool:
         """Whether a brief search has covered every state without reductions."""
-        return self.brief is not None and self.brief.is_whole
+        return find_figures(self.brief or ()).is_whole
 
 
 class Record:
@@ -162,8 +158,8 @@ class Record:
 
     def list_violations(self, cells: Cells) -> list[Refuted]:
         """Return the violation of a size's check, or else that of a run beyond the bounds of the check."""
-        if cells.best_check.answer is Answer.VIOLATED:
-            return state_violation(cells.best_check, self.build_model(cells.nodes))
+        if refuted := list_refuted(cells.best_check):
+            return refuted
         runs = (find_violation(self.proofs), cells.refuting_run, cells.earlier_run)
         trace = next((run for run in runs if run is not None and run.model.sizes == cells.sizes), None)
         if trace is None:
@@ -239,9 +235,9 @@ class Record:
         stalls = [] if violations else state_timely_failures(cells.timely or ())[:1]
         is_untested = self.is_out_of_time and self.needs_timely_runs and cells.timely is None
         untested = [Open("", Scope.of_model(model), Method.TIMELY_RUNS, OUT_OF_TIME)] if is_untested else []
-        explored = cells.best_check
-        if self.is_out_of_time and not explored.reason:
-            explored = replace(explored, reason=OUT_OF_TIME)
+        searched = cells.best_check
+        if self.is_out_of_time and not (statistics := find_figures(searched)).reason:
+            searched += (state_unknown(self.request.protocol, cells.sizes, replace(statistics, reason=OUT_OF_TIME)),)
         return SizeResult(
             cells.nodes,
             self.request.protocol,
@@ -250,7 +246,7 @@ class Record:
             elections=None,
             idle=None,
             problem=problem,
-            explored=explored,
+            searched=searched,
             facts=(*beyond, *stalls, *untested, *proofs),
             violation=find_violation(beyond),
             timely=cells.timely or (),

@@ -17,7 +17,15 @@ from oneleader.modelcheck.search.verdict import collect_needs
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.sizing.compare.check_results import CheckSummary, SafetyScope, state_violation
+from oneleader.sizing.compare.check_results import (
+    Facts,
+    Figures,
+    SafetyScope,
+    find_answer,
+    find_figures,
+    find_safety,
+    list_refuted,
+)
 from oneleader.sizing.compare.quorums import Quorum
 from oneleader.sizing.compare.tolerance import Availability, Tolerance
 from oneleader.sizing.compare.trials import Elections, IdleStatistics, Plan
@@ -75,8 +83,8 @@ class SizeResult:
     elections: Elections | None
     idle: IdleStatistics | None
     problem: str
-    explored: CheckSummary
-    """The summary of the model checker's searches, which no other evidence changes."""
+    searched: Facts
+    """What the model checker's searches have established."""
     facts: tuple[Fact, ...] = ()
     """What the prover, the tests and earlier commands have established about this size."""
     violation: Trace | None = None
@@ -92,6 +100,10 @@ class SizeResult:
         return self.model.sizes
 
     @property
+    def explored(self) -> Figures:
+        return find_figures(self.searched)
+
+    @property
     def needs(self) -> dict[str, tuple[Need, ...]]:
         """The conditions of the `recovers` properties, from the model check and from the timely runs."""
         sources = self.explored.needs, collect_needs((), self.timely)
@@ -102,11 +114,11 @@ class SizeResult:
     @property
     def violations(self) -> list[Refuted]:
         """The violations, starting with that of the searches."""
-        return [*state_violation(self.explored, self.model), *(f for f in self.facts if isinstance(f, Refuted))]
+        return list_refuted((*self.searched, *self.facts))
 
     @property
     def answer(self) -> Answer:
-        return Answer.VIOLATED if self.violations else self.explored.answer
+        return Answer.VIOLATED if self.violations else find_answer(self.searched)
 
     @property
     def reason(self) -> str:
@@ -130,7 +142,7 @@ class SizeResult:
     @property
     def safety(self) -> SafetyScope | None:
         """The runs in which the searches have found that safety holds."""
-        return None if self.is_unsafe_elsewhere else self.explored.safety
+        return None if self.is_unsafe_elsewhere else find_safety(self.searched)
 
     @property
     def is_proved(self) -> bool:

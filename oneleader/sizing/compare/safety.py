@@ -27,18 +27,22 @@ from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.modelcheck.semantics.properties import drop_liveness
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.sizing.compare.check_results import (
-    UNCHECKED,
-    CheckSummary,
+    Facts,
+    Figures,
     SafetyScope,
     build_size_models,
-    name_violation,
+    find_figures,
+    find_safety,
+    state_safety,
+    state_unknown,
+    state_violation,
 )
 from oneleader.spec.configuration import format_restrictions
 from oneleader.spec.protocol import Check, Protocol, Row
 
 
 def add_safety(
-    summary: CheckSummary,
+    facts: Facts,
     protocol: Protocol,
     row: Row,
     sizes: tuple[int, ...],
@@ -46,8 +50,8 @@ def add_safety(
     widest: SafetyScope | None,
     *,
     floods: bool = False,
-) -> CheckSummary:
-    """Return the summary with the widest scope in which a reduced search finishes, or with a violation that it finds.
+) -> Facts:
+    """Return the facts with the widest scope in which a reduced search finishes, or with a violation that it finds.
 
     Nothing beyond the `widest` scope is tried. Without one, the lowest bounds suffice.
 
@@ -66,33 +70,32 @@ def add_safety(
             if searches[-1].answer is Answer.UNKNOWN:
                 break
             if searches[-1].answer is Answer.VIOLATED:
-                return _report_violation(summary, searches[-1])
+                return _report_violation(facts, searches[-1])
             described = ", ".join((describe_bounds(searches[0].model), *other_restrictions))
-            summary = replace(summary, safety=SafetyScope("" if lower == row else described))
-            if widest in (None, summary.safety):
+            scope = SafetyScope("" if lower == row else described)
+            facts += state_safety(protocol, sizes, scope)
+            if widest in (None, scope):
                 break
-    if summary.safety is not None:
-        return summary
-    return _check_short_runs(summary, protocol, row, reducing)
+    if find_safety(facts) is not None:
+        return facts
+    return _check_short_runs(facts, protocol, row, reducing)
 
 
-def add_lowest_safety(
-    summary: CheckSummary, protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options
-) -> CheckSummary:
+def add_lowest_safety(facts: Facts, protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> Facts:
     """Call `add_safety` for only the first bounds in which a search finishes."""
-    return add_safety(summary, protocol, row, sizes, options, None, floods=True)
+    return add_safety(facts, protocol, row, sizes, options, None, floods=True)
 
 
-def _check_short_runs(summary: CheckSummary, protocol: Protocol, row: Row, options: Options) -> CheckSummary:
+def _check_short_runs(facts: Facts, protocol: Protocol, row: Row, options: Options) -> Facts:
     plain = replace(options, choice=EngineOptions(reduced_after=None))
     searches = _search(protocol, row, plain, must_finish=False)
     if searches[-1].answer is Answer.VIOLATED:
-        return _report_violation(summary, searches[-1])
+        return _report_violation(facts, searches[-1])
     steps = min((_count_checked_steps(search) for search in searches if search.answer is Answer.UNKNOWN), default=None)
-    return summary if steps == 0 else replace(summary, safety=SafetyScope(steps=steps))
+    return facts if steps == 0 else facts + state_safety(protocol, row.sizes[0], SafetyScope(steps=steps))
 
 
-def search_briefly(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> CheckSummary:
+def search_briefly(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> Facts:
     """Search the first states of the models of `check_size`, which can then reuse their compilation.
 
     The result is only about safety. Raises like `add_safety`.
@@ -107,13 +110,12 @@ def search_briefly(protocol: Protocol, row: Row, sizes: tuple[int, ...], options
         searches.append(last := explore_in_row(protocol, model, row, options, asks_liveness=False))
         raise_if_interrupted(last)
         if last.answer is Answer.VIOLATED:
-            return _report_violation(replace(UNCHECKED, engine=last.engine), last)
-    summary = replace(UNCHECKED, engine=searches[0].engine)
-    if not (unfinished := [search for search in searches if not search.is_safe]):
+            return (state_violation(last, Figures(engine=last.engine)),)
+    steps = min((_count_checked_steps(search) for search in searches if not search.is_safe), default=None)
+    if steps is None:
         request_constants_check(models, options.run)
-        return replace(summary, is_whole=True, safety=SafetyScope())
-    steps = min(map(_count_checked_steps, unfinished))
-    return replace(summary, safety=SafetyScope(steps=steps) if steps else None)
+    result = state_unknown(protocol, sizes, Figures(is_whole=steps is None, engine=searches[0].engine))
+    return (result,) if steps == 0 else (result, *state_safety(protocol, sizes, SafetyScope(steps=steps)))
 
 
 def refute(protocol: Protocol, row: Row, options: Options) -> tuple[Trace | None, bool]:
@@ -136,17 +138,15 @@ def refute(protocol: Protocol, row: Row, options: Options) -> tuple[Trace | None
     return trace, trace is None and not protocol.timed and inquiry.has_searched_safety
 
 
-def try_other_founders(
-    summary: CheckSummary, protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options
-) -> CheckSummary:
+def try_other_founders(facts: Facts, protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> Facts:
     """Look briefly for a violation with each other number of founders in the checks. Raises like `add_safety`."""
     others = {own.founders: own for check in reversed(protocol.checks) for own in reversed(check.rows)}
     for own in (own for founders, own in others.items() if founders != row.founders):
         plain = replace(options, checkpoint_directory=None)
         last = _search(protocol, replace(own, sizes=(sizes,)), plain, must_finish=False)[-1]
         if last.answer is Answer.VIOLATED:
-            return replace(_report_violation(summary, last), reason=f"{last.reason}, with {describe_sizes(last.model)}")
-    return summary
+            return _report_violation(facts, replace(last, reason=f"{last.reason}, with {describe_sizes(last.model)}"))
+    return facts
 
 
 def _list_rising_rows(protocol: Protocol, row: Row) -> Iterator[Row]:
@@ -183,5 +183,6 @@ def _count_checked_steps(search: Exploration) -> int:
     return outcome.depth if outcome is not None and outcome.status is Status.DEPTH else 0
 
 
-def _report_violation(summary: CheckSummary, search: Exploration) -> CheckSummary:
-    return replace(summary, answer=Answer.VIOLATED, reason=search.reason, safety=None, violated=name_violation(search))
+def _report_violation(facts: Facts, search: Exploration) -> Facts:
+    """Return only the violation of safety, which keeps the figures of the earlier search."""
+    return (state_violation(search, find_figures(facts)),)

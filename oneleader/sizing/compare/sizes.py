@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds
 from oneleader.modelcheck.search.options import Options
-from oneleader.sizing.compare.check_results import CheckSummary, SafetyScope, check_size
+from oneleader.sizing.compare.check_results import (
+    Facts,
+    SafetyScope,
+    check_size,
+    find_answer,
+    find_figures,
+    find_safety,
+    list_refuted,
+    state_safety,
+)
 from oneleader.sizing.compare.safety import add_safety, try_other_founders
 from oneleader.spec.protocol import Protocol, Row
 
@@ -20,7 +27,7 @@ def sizes_of(protocol: Protocol, nodes: int) -> tuple[int, ...]:
 
 
 def check_after(
-    smaller: CheckSummary | None,
+    smaller: Facts | None,
     protocol: Protocol,
     row: Row,
     nodes: int,
@@ -28,26 +35,25 @@ def check_after(
     *,
     is_proved: bool = False,
     has_held: bool = False,
-    whole: CheckSummary | None = None,
+    whole: Facts | None = None,
     floods: bool = False,
-) -> CheckSummary:
+) -> Facts:
     """Model check one size, without repeating what has failed for the next `smaller` one. Raises like `check_size`.
 
     `has_held` tells that an earlier `check` has covered the size. `whole` is the result of `check_size`, if known.
     """
     sizes = sizes_of(protocol, nodes)
-    is_hopeless = smaller is not None and smaller.answer is Answer.UNKNOWN and not smaller.is_whole
+    is_hopeless = smaller is not None and find_answer(smaller) is Answer.UNKNOWN and not find_figures(smaller).is_whole
     is_brief = (is_proved and not options.limits.seconds) or (is_hopeless and options.limits.max_states)
     if is_brief:
-        summary = check_size(protocol, row, sizes, options.with_limits(max_states=budgets.BRIEF_COMPARISON_STATES))
+        facts = check_size(protocol, row, sizes, options.with_limits(max_states=budgets.BRIEF_COMPARISON_STATES))
     else:
-        summary = whole or check_size(protocol, row, sizes, options)
-    if not is_proved and summary.answer is not Answer.VIOLATED:
-        summary = try_other_founders(summary, protocol, row, sizes, options)
-    if is_proved or summary.answer is not Answer.UNKNOWN or summary.safety is not None:
-        return summary
+        facts = whole or check_size(protocol, row, sizes, options)
+    if not is_proved and not list_refuted(facts):
+        facts = try_other_founders(facts, protocol, row, sizes, options)
+    if is_proved or find_answer(facts) is not Answer.UNKNOWN or find_safety(facts) is not None:
+        return facts
     if has_held:
-        return replace(summary, safety=SafetyScope())
-    return add_safety(
-        summary, protocol, row, sizes, options, (smaller and smaller.safety) or SafetyScope(), floods=floods
-    )
+        return facts + state_safety(protocol, sizes)
+    widest = find_safety(smaller or ()) or SafetyScope()
+    return add_safety(facts, protocol, row, sizes, options, widest, floods=floods)

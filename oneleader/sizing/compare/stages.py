@@ -23,7 +23,16 @@ from oneleader.modelcheck.search.reuse import recall_or_compute
 from oneleader.modelcheck.search.schedule.tasks import NO_ANSWER
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.sizing.compare import safety
-from oneleader.sizing.compare.check_results import CheckSummary, SafetyScope, check_size
+from oneleader.sizing.compare.check_results import (
+    Facts,
+    check_size,
+    find_answer,
+    find_figures,
+    find_safety,
+    list_refuted,
+    recall_or_search,
+    state_safety,
+)
 from oneleader.sizing.compare.number_format import join_words
 from oneleader.sizing.compare.proofs import find_violation
 from oneleader.sizing.compare.record import Cells, Record, ToleranceEvidence, state_timely_failures
@@ -41,7 +50,7 @@ def load_stored_results(record: Record, cells: Cells, run: RunContext) -> Cells:
     protocol, row = record.request.protocol, replace(record.request.row, sizes=(cells.sizes,))
     has_check = has_stored_check(protocol, row, run)
     earlier_run = find_run(protocol, run, RunFilter([cells.sizes], asks_liveness=False))
-    return replace(cells, has_stored_check=has_check, earlier_run=earlier_run)
+    return replace(cells, stored=state_safety(protocol, cells.sizes) if has_check else (), earlier_run=earlier_run)
 
 
 def search_small(record: Record, cells: Cells, run: RunContext) -> Cells:
@@ -50,8 +59,8 @@ def search_small(record: Record, cells: Cells, run: RunContext) -> Cells:
 
 def search_lowest_bounds(record: Record, cells: Cells, run: RunContext) -> Cells:
     request, options = record.request, _build_options(record, run)
-    summary = safety.add_lowest_safety(cells.best_check, request.protocol, request.row, cells.sizes, options)
-    return replace(cells, brief=replace(summary, is_whole=False))
+    facts = safety.add_lowest_safety(cells.brief or (), request.protocol, request.row, cells.sizes, options)
+    return replace(cells, brief=facts)
 
 
 def search_whole(record: Record, cells: Cells, run: RunContext) -> Cells:
@@ -65,7 +74,7 @@ def refute(record: Record, cells: Cells, run: RunContext) -> Cells:
     protocol, row = record.request.protocol, replace(record.request.row, sizes=(cells.sizes,))
     options = _build_options(record, run.within(record.settings.seconds or None))
     trace, is_safe = safety.refute(protocol, row, options)
-    brief = replace(cells.brief, safety=SafetyScope()) if is_safe and cells.brief is not None else cells.brief
+    brief = cells.brief + state_safety(protocol, cells.sizes) if is_safe and cells.brief is not None else cells.brief
     return replace(cells, brief=brief, has_sought_violation=True, refuting_run=trace)
 
 
@@ -84,9 +93,9 @@ def check(record: Record, cells: Cells, run: RunContext) -> Cells:
     """Decide the properties of a size with the full limits, or else its safety within lower bounds."""
     smaller = next((other.checked for other in reversed(record.list_smaller(cells))), None)
     is_proved = record.is_proved(cells)
-    has_held, floods = cells.has_stored_check and not is_proved, record.request.floods and not is_proved
+    has_held, floods = bool(cells.stored) and not is_proved, record.request.floods and not is_proved
 
-    def search(protocol: Protocol, row: Row, _: tuple[int, ...], options: Options) -> CheckSummary:
+    def search(protocol: Protocol, row: Row, _: tuple[int, ...], options: Options) -> Facts:
         return check_after(
             smaller,
             protocol,
@@ -99,7 +108,8 @@ def check(record: Record, cells: Cells, run: RunContext) -> Cells:
             floods=floods,
         )
 
-    question = "compared check", smaller and replace(smaller, seconds=0.0), is_proved, has_held, floods
+    known = smaller and (find_answer(smaller), find_figures(smaller).is_whole, find_safety(smaller))
+    question = "compared check", known, is_proved, has_held, floods
     return replace(cells, checked=_recall_or_search(question, search, record, cells, run))
 
 
@@ -109,16 +119,17 @@ def _build_options(record: Record, run: RunContext) -> Options:
 
 def _recall_or_search(
     question: object,
-    search: Callable[[Protocol, Row, tuple[int, ...], Options], CheckSummary],
+    search: Callable[[Protocol, Row, tuple[int, ...], Options], Facts],
     record: Record,
     cells: Cells,
     run: RunContext,
-) -> CheckSummary:
+) -> Facts:
     settings = record.settings
-    return recall_or_compute(
+    return recall_or_search(
         (question, replace(settings, given=()), cells.sizes),
+        settings.protocol,
         lambda: search(settings.protocol, settings.row, cells.sizes, _build_options(record, run)),
-        lambda summary: summary.engine == "native" and not settings.seconds,
+        lambda _: not settings.seconds,
         run,
     )
 
@@ -136,7 +147,8 @@ def decide_tolerance(record: Record, cells: Cells, run: RunContext) -> Cells:
     """Use the strongest method that the limits allow. An estimate by the same method is already that result."""
     smaller = record.list_smaller(cells)
     is_sampled = any(other.tolerance is not None and other.tolerance.is_too_large for other in smaller) or any(
-        other.checked is not None and other.checked.states > record.settings.states > 0 for other in (*smaller, cells)
+        other.checked is not None and find_figures(other.checked).states > record.settings.states > 0
+        for other in (*smaller, cells)
     )
     with _open_engines(record, cells, run, is_sampled=is_sampled) as engines:
         known = cells.tolerance
@@ -210,7 +222,7 @@ def try_election_proof(record: Record, run: RunContext) -> str:
 
 def search_for_proof(record: Record, run: RunContext) -> str:
     assert record.prover is not None
-    is_refuted = record.smallest.best_check.answer is Answer.VIOLATED or record.smallest.refuting_run is not None
+    is_refuted = bool(list_refuted(record.smallest.best_check)) or record.smallest.refuting_run is not None
     run.report("proving safety and fault tolerance")
     is_likely = record.is_promising or all(map(record.is_proved, record.cells.values()))
     if not record.is_proved(record.smallest):  # It may well fail, and the searches then need their time.

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.evidence.facts import Fact, Proved
+from oneleader.modelcheck.evidence.facts import Fact, Method, Proved, Scope, Searched
 from oneleader.modelcheck.evidence.scopes import proves_size
-from oneleader.modelcheck.evidence.table import Answer as Verdict
 from oneleader.modelcheck.fault_tolerance.scenarios import (
     Answer,
     Scenario,
@@ -16,7 +15,7 @@ from oneleader.modelcheck.fault_tolerance.scenarios import (
 from oneleader.modelcheck.proof.search.recovery.extend import is_election_promising
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.search.schedule.checks import Options
-from oneleader.sizing.compare.check_results import CheckSummary
+from oneleader.sizing.compare.check_results import Figures
 from oneleader.sizing.compare.proofs import Prover
 from oneleader.sizing.compare.quorums import Quorum
 from oneleader.sizing.compare.result import Assumptions, Comparison, SizeResult
@@ -34,6 +33,7 @@ SPECS = ROOT / "spec"
 RAFT, _ = load(SPECS / "protocols" / "raft.elect")
 LOCKS, _ = load(SPECS / "protocols" / "lock_service.elect")
 MADE_UP = "made up"
+FIGURES = Figures(1234, True, "over node", "native", "every reachable state", 0.5)
 
 
 def about(value: float, width: float = 0.01) -> Estimate:
@@ -79,7 +79,7 @@ def of_size(protocol: Protocol, nodes: int, survived: Tolerance, **scale: float)
         Elections(100, 0, 60.0, about(0.3 * late), about(0.6 * late), 0.9, Estimate(0.02, 0.01, 0.04), about(4 * many)),
         IdleStatistics(200.0, about(40 * many), 0),
         "",
-        CheckSummary(1234, True, "over node", "native", Verdict.HOLDS, "every reachable state", 0.5),
+        (Searched("", Scope.of_spec(protocol, sizes_of(protocol, nodes)), Method.SEARCH, detail=FIGURES),),
     )
 
 

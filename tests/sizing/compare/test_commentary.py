@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 
-from oneleader.modelcheck.evidence.table import Answer as Verdict
+from oneleader.modelcheck.evidence.facts import Method, Refuted, Scope
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer
 from oneleader.sizing.compare.commentary import build_commentary, describe_unmodelled_options
 from oneleader.sizing.compare.tolerance import Availability
@@ -73,8 +73,8 @@ def test_warnings_come_first() -> None:
     both = replace(made.partitions[1], winners=(0, 1))
     split = replace(made, partitions=(made.partitions[0], both, *made.partitions[2:]))
     kept = replace(split, crashes=(replace(split.crashes[0], answer=Answer.KEEPS), *split.crashes[1:]))
-    wrong = replace(FOUR.explored, answer=Verdict.VIOLATED, reason="one_leader_per_token: violated after 6 steps")
-    said = build_commentary(comparison(replace(FOUR, tolerance=kept, explored=wrong, problem="nobody led")))
+    wrong = Refuted("", Scope.of_model(FOUR.model), Method.SEARCH, "one_leader_per_token: violated after 6 steps")
+    said = build_commentary(comparison(replace(FOUR, tolerance=kept, searched=(wrong,), problem="nobody led")))
     assert len(said) == 4
     assert said[0].startswith(
         "4 nodes: the protocol violates a property (one_leader_per_token: violated after 6 steps); "

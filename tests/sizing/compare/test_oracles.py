@@ -7,9 +7,9 @@ from statistics import fmean
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.evidence.table import Answer
 from oneleader.report.evidence import Evidence
 from oneleader.report.guarantees import find_failover
+from oneleader.sizing.compare.check_results import list_refuted
 from oneleader.sizing.compare.columns import list_columns
 from oneleader.sizing.compare.number_format import DOWNTIME_UNITS, SECONDS_PER_YEAR, format_downtime
 from oneleader.sizing.compare.requirements import find_objection
@@ -148,6 +148,6 @@ def test_figures_are_possible_for_every_spec(name, is_recipe):
             assert availability.least >= 0.99 ** sum(size.sizes) - 1e-12
         if elections is not None:
             assert 0 <= elections.median.value <= elections.percentile_99.value <= elections.worst
-        if size.explored.answer is not Answer.VIOLATED and elections is not None and not elections.limited:
+        if not list_refuted(size.searched) and elections is not None and not elections.limited:
             assert availability.most > 0.9
         assert size.writes is None or 0 < size.writes.mean.value < 0.01

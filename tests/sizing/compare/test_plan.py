@@ -97,8 +97,9 @@ def test_small_model_is_searched_once_and_never_sampled(monkeypatch):
 )
 def test_samples_are_reused_and_do_not_change_the_result(states, checked_states, evaluations, monkeypatch):
     def check_after(*arguments, original=stages.check_after, **options):
-        summary = original(*arguments, **options)
-        return summary if checked_states is None else replace(summary, states=checked_states)
+        first, *others = original(*arguments, **options)
+        figures = first.detail if checked_states is None else replace(first.detail, states=checked_states)
+        return replace(first, detail=figures), *others
 
     protocol, options = api.parse(CORRECT), {"nodes": [3, 4], "prove": False}
     monkeypatch.setattr(engines, "DEFAULT_STATES", states)

@@ -17,7 +17,6 @@ from rich.console import Console
 
 from oneleader.api.comparing import CompareResult
 from oneleader.modelcheck.evidence.facts import Method, Open, Scope
-from oneleader.modelcheck.evidence.table import Answer as Verdict
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, iter_crash_scenarios
 from oneleader.modelcheck.proof.explain.facts import Induction
 from oneleader.sizing.compare.advice import recommend
@@ -196,7 +195,7 @@ def test_unknown_safety_suggests_a_proof_unless_one_has_failed(is_suggested: boo
     size = usual().of_sizes[0]
     failure = Open("", Scope.of_model(size.model), Method.INDUCTION, "why", detail=Induction("z3", obstacle="why"))
     facts = () if is_suggested else (failure,)
-    unknown = replace(size, explored=replace(size.explored, answer=Verdict.UNKNOWN), facts=facts)
+    unknown = replace(size, searched=(), facts=facts)
     assert ("--prove" in " ".join(format_conclusion(comparison(unknown), 100))) == is_suggested
 
 

@@ -17,7 +17,7 @@ from oneleader.modelcheck.traces.shrink import Shrinker, shrink_trace
 from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.modelcheck.traces.trace import Trace, is_behaviour
 from oneleader.sizing.compare import safety
-from oneleader.sizing.compare.check_results import CheckSummary, SafetyScope
+from oneleader.sizing.compare.check_results import SafetyScope
 from oneleader.spec.protocol import Row
 from tests.compiler import needs_compiler
 from tests.modelcheck.native import models
@@ -104,6 +104,5 @@ def test_shrinking_redirects_steps_that_cannot_be_deleted(network, length):
 
 def test_comparison_states_the_shortest_run_as_released_reports_do(monkeypatch):
     monkeypatch.setattr(safety, "EngineOptions", lambda **_: limit_shortening(1).choice)
-    unknown = CheckSummary(0, False, "", "native", Answer.UNKNOWN, "", 0.0)
-    summary = safety.add_safety(unknown, COUNTER.protocol, Row(((1,),), (), None), (1,), Options(), SafetyScope())
-    assert summary.reason == explore(COUNTER, limit_shortening(0)).reason
+    (violation,) = safety.add_safety((), COUNTER.protocol, Row(((1,),), (), None), (1,), Options(), SafetyScope())
+    assert violation.reason == explore(COUNTER, limit_shortening(0)).reason
