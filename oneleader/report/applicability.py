@@ -24,8 +24,7 @@ def find_status(evidence: Evidence, name: str, cluster: Cluster) -> ClaimStatus:
     under which the spec states the property.
     """
     size = cluster.sizes[0]
-    proved_sizes = (sizes for proof in evidence.believed if name in proof.properties for sizes in proof.sizes)
-    if any(includes_size(sizes, cluster.sizes) for sizes in proved_sizes):
+    if any(includes_size(sizes, cluster.sizes) for sizes in evidence.list_proved_sizes(name)):
         return ClaimStatus.PROVED
     if size is not None and any(
         size >= 2 if own is None else size == own for own in evidence.list_recovery_sizes(name)

@@ -147,7 +147,7 @@ def _describe_fairness(protocol: Protocol) -> Iterator[Statement]:
 def describe_trusted_base(evidence: Evidence) -> Iterator[Fact]:
     """Yield the trusted computing base of each kind of result."""
     results = {
-        "proved": any(result.sizes for result in evidence.believed),
+        "proved": bool(evidence.believed),
         "guaranteed": bool(evidence.guarantees),
         "counters": evidence.has_rewritten_counters,
         "members": evidence.uses_membership_theorem,

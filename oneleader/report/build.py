@@ -14,6 +14,7 @@ import msgspec
 from oneleader.build_id import describe_build
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.words import count
+from oneleader.modelcheck.evidence.facts import Proved
 from oneleader.modelcheck.evidence.outcome import Status
 from oneleader.modelcheck.evidence.table import Answer, Table
 from oneleader.modelcheck.fault_tolerance.excuses import list_excuses
@@ -233,7 +234,7 @@ def _list_omissions(
     )
     if evidence.refuted or (len(evidence.verdicts) == len(protocol.checks) and not is_cut_short):
         included.add(CHECKS)
-    if not any(proof.sizes for proof in evidence.proved):
+    if not any(isinstance(fact, Proved) for fact in evidence.proved):
         included.add(REFUTATIONS)  # there is no proof, so no refutations are missing
     if MISTAKES in wanted and gathered.extras.mistakes is None:
         yield OmittedSection(part=MISTAKES, what=state("part.spec_violated", part=state("part.mistakes")), command="")

@@ -19,6 +19,7 @@ from oneleader.modelcheck.decide.request import Listener, Request
 from oneleader.modelcheck.decide.run_files import InvalidViolationError, replay_violation, write_violation
 from oneleader.modelcheck.decide.search_plans import CHEAP_SEARCH, plan_repeatable_check
 from oneleader.modelcheck.decide.time_limit import TimeLimit
+from oneleader.modelcheck.evidence.facts import Proved
 from oneleader.modelcheck.evidence.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
@@ -36,7 +37,7 @@ from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.source_check.pending import defer_checks, wait_for_checks
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.report.earlier_checks import iter_earlier_results
-from oneleader.report.evidence import ProvedProperties, add_leader_witness
+from oneleader.report.evidence import add_leader_witness
 from oneleader.report.model import StepDuration
 from oneleader.report.scope import Scope
 from oneleader.spec.builtin import is_correct_built_in
@@ -107,14 +108,13 @@ class Checker:
         )
 
     def run_checks(
-        self, checks: Sequence[Check], proved: Sequence[ProvedProperties] = (), recovery: Sequence[RecoveryProof] = ()
+        self, checks: Sequence[Check], proofs: Sequence[Proved] = (), recovery: Sequence[RecoveryProof] = ()
     ) -> None:
         """Decide what the proofs leave open. Most stored results are not used, because a reader would get others."""
         options, is_strict = self._options, self.scope.is_strict()
         if recovery:
             options = replace(options, recovery_prover=_CertifiedProver(self.protocol, tuple(recovery)))
         protocol = add_leader_witness(self.protocol)
-        proofs = [fact for claim in proved for fact in claim.facts]
         for check in checks:
             with defer_checks(self.run.labelled(f"check {check.name}")) as run:
                 request = Request(

@@ -10,7 +10,7 @@ from dataclasses import replace
 from itertools import groupby
 from typing import assert_never
 
-from oneleader.modelcheck.evidence.facts import Refuted, Scope
+from oneleader.modelcheck.evidence.facts import Proved, Refuted, Scope
 from oneleader.modelcheck.evidence.scopes import covers
 from oneleader.modelcheck.evidence.table import Answer, Table
 from oneleader.modelcheck.liveness.models.bounded_response_model import has_stricter_timing, list_omitted_causes
@@ -41,7 +41,7 @@ from oneleader.modelcheck.semantics.properties import (
 )
 from oneleader.report.applicability import has_stated_faults
 from oneleader.report.environment import describe_pace
-from oneleader.report.evidence import SOMEBODY_LEADS, UNCOVERED, Evidence, ProvedProperties
+from oneleader.report.evidence import SOMEBODY_LEADS, UNCOVERED, Evidence
 from oneleader.report.guarantees import claim_exclusivity, claim_rejoining, is_exclusivity_deployed
 from oneleader.report.model import ClaimStatus, QuotableClaim, Statement, state
 from oneleader.report.overview import title_row
@@ -59,6 +59,7 @@ from oneleader.report.phrases import (
     name_leadership,
     quote_names,
 )
+from oneleader.report.proofs import get_excluded_faults
 from oneleader.report.properties import describe_assumed_delay, describe_timely_finding
 from oneleader.report.wording import load_wording
 from oneleader.spec.analysis.exclusion import PAUSES, find_exclusions, find_standard_exclusion
@@ -216,31 +217,46 @@ def _describe_violation(protocol: Protocol, refuted: Refuted) -> Statement:
 
 def _describe_proofs(evidence: Evidence) -> Iterator[Statement]:
     protocol = evidence.protocol
-    for proof in _keep_widest(evidence.believed):
-        if not proof.sizes or not (guarantee := _describe_guarantee(protocol, proof.properties)):
-            continue
-        world = describe_proof_environment(protocol, proof)
-        yield state("claim.proved", sizes=describe_sizes(protocol, proof.sizes), environment=world, guarantee=guarantee)
+    for proofs in _keep_widest(_group_proofs(evidence.believed)):
+        if guarantee := _describe_guarantee(protocol, (proof.name for proof in proofs)):
+            sizes = describe_sizes(protocol, list(dict.fromkeys(proof.scope.sizes for proof in proofs)))
+            world = describe_proof_environment(protocol, proofs[0])
+            yield state("claim.proved", sizes=sizes, environment=world, guarantee=guarantee)
 
 
-def describe_proof_environment(protocol: Protocol, proof: ProvedProperties) -> Statement:
-    with_partitions = covers_partitions(protocol, proof.network, proof.without)
-    world = describe_environment(proof.network, proof.faults, timed=protocol.timed, with_partitions=with_partitions)
-    if proof.without:
-        excluded = tuple(map(name_fault, _sort_faults(proof.without)))
-        world = state("environment.without", environment=world, faults=excluded)
+def describe_proof_environment(protocol: Protocol, proof: Proved) -> Statement:
+    scope, without = proof.scope, get_excluded_faults(proof)
+    with_partitions = covers_partitions(protocol, scope.network, without)
+    world = describe_environment(scope.network, scope.faults, timed=protocol.timed, with_partitions=with_partitions)
+    if without:
+        world = state("environment.without", environment=world, faults=tuple(map(name_fault, _sort_faults(without))))
     return world
 
 
-def _keep_widest(proofs: tuple[ProvedProperties, ...]) -> list[ProvedProperties]:
-    """Remove from the proofs for fixed sizes what is also proved for any number, and put one leader per token first."""
-    general = [proof for proof in proofs if any(None in sizes for sizes in proof.sizes)]
-    kept = []
+def _group_proofs(proofs: Iterable[Proved]) -> list[list[Proved]]:
+    """Return the proofs that share a sentence, which exclude the same faults and have the same properties by size."""
+    by_size: dict[object, list[Proved]] = {}
     for proof in proofs:
-        wider = (other for other in general if other.without == proof.without and proof not in general)
-        subsumed = {name for other in wider for name in other.properties}
-        kept.append(replace(proof, properties=tuple(name for name in proof.properties if name not in subsumed)))
-    return sorted(kept, key=lambda proof: (bool(proof.without), ONE_LEADER_PER_TOKEN not in proof.properties))
+        by_size.setdefault((get_excluded_faults(proof), proof.scope.sizes), []).append(proof)
+    groups: dict[object, list[Proved]] = {}
+    for own in by_size.values():
+        groups.setdefault((get_excluded_faults(own[0]), tuple(proof.name for proof in own)), []).extend(own)
+    return list(groups.values())
+
+
+def _keep_widest(groups: list[list[Proved]]) -> list[list[Proved]]:
+    """Remove from the proofs for fixed sizes what is also proved for any number, and put one leader per token first."""
+    general = [group for group in groups if any(None in proof.scope.sizes for proof in group)]
+    subsumed = {(get_excluded_faults(proof), proof.name) for group in general for proof in group}
+    kept = (
+        [proof for proof in group if group in general or (get_excluded_faults(proof), proof.name) not in subsumed]
+        for group in groups
+    )
+
+    def rank(group: list[Proved]) -> tuple[bool, bool]:
+        return bool(get_excluded_faults(group[0])), all(proof.name != ONE_LEADER_PER_TOKEN for proof in group)
+
+    return sorted(filter(None, kept), key=rank)
 
 
 def _describe_fault_tolerance(evidence: Evidence) -> Iterator[Statement]:
@@ -250,7 +266,7 @@ def _describe_fault_tolerance(evidence: Evidence) -> Iterator[Statement]:
             guarantee = state(f"guarantee.{goal}")
             if actions := evidence.list_recovery_actions(name):
                 guarantee = state("guarantee.with_actions", guarantee=guarantee, names=quote_names(actions))
-            main = evidence.believed[0]
+            main = evidence.certified[0].scope
             yield state(
                 "claim.recovers",
                 kind=evidence.protocol.kinds[0].name,
@@ -471,12 +487,12 @@ def _disclaim_proofs(evidence: Evidence) -> Iterator[Statement]:
 
 def _disclaim_sizes(evidence: Evidence) -> Iterator[Statement]:
     """Yield the limits on the cluster size, each with the properties that it applies to."""
-    proofs = [proof for proof in evidence.believed if proof.sizes and not proof.without]
+    proofs = [proof for proof in evidence.believed if not get_excluded_faults(proof)]
     if not proofs and any(_holding_names(result) for result in evidence.explorations):
         yield state("not_claimed.beyond_bounds")
     by_sizes: dict[tuple[Sizes, ...], list[str]] = {}
-    for name in dict.fromkeys(name for proof in proofs for name in proof.properties):
-        sizes = tuple(size for proof in proofs if name in proof.properties for size in proof.sizes)
+    for name in dict.fromkeys(proof.name for proof in proofs):
+        sizes = tuple(proof.scope.sizes for proof in proofs if proof.name == name)
         if not any(None in size for size in sizes):
             by_sizes.setdefault(sizes, []).append(name)
     for sizes, names in by_sizes.items():
@@ -506,8 +522,7 @@ def _is_exclusion_established(evidence: Evidence, name: str) -> bool:
     """Return whether a property holds for a cluster with rival leaders, and no check has left it open."""
     protocol = evidence.protocol
     assert protocol.leader is not None
-    proofs = [proof for proof in evidence.believed if name in proof.properties]
-    sizes = [size for proof in proofs for size in proof.sizes]
+    sizes = evidence.list_proved_sizes(name)
     for search in evidence.explorations:
         is_asked = any(result.name == name for result in search.properties)
         if name in _holding_names(search):
@@ -605,7 +620,7 @@ def _disclaim_faults(evidence: Evidence) -> Iterator[Statement]:
         "byzantine": False,
     }
     yield state("not_claimed.faults", faults=tuple(state(f"unmodelled.{key}") for key in modelled if not modelled[key]))
-    proved = (flag for flag in NETWORK_FAULTS if any(getattr(proof.network, flag) for proof in evidence.believed))
+    proved = (flag for flag in NETWORK_FAULTS if any(getattr(fact.scope.network, flag) for fact in evidence.certified))
     if wider := tuple(state(f"unmodelled.{flag}") for flag in proved if not modelled[flag]):
         yield state("not_claimed.wider_proof", faults=wider)
     if rejoins:

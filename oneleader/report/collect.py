@@ -14,7 +14,7 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.decide.inquiry import open_ledger
 from oneleader.modelcheck.decide.time_limit import TimeLimit
 from oneleader.modelcheck.evidence import facts
-from oneleader.modelcheck.evidence.facts import Method, Refuted, state_run
+from oneleader.modelcheck.evidence.facts import Method, Proved, Refuted, state_run
 from oneleader.modelcheck.evidence.scopes import may_replace_searches
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.results import Reason, TimelyResult
@@ -43,7 +43,7 @@ from oneleader.report.optional_sections import (
     list_durations,
     list_simulation_failures,
 )
-from oneleader.report.proofs import list_proved_properties
+from oneleader.report.proofs import state_certificate
 from oneleader.report.scope import Scope
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
@@ -124,10 +124,11 @@ def collect_inputs(
     limit.grant_reserve()
     certified = result if isinstance(result, CertificateArchive) else None
     violation = result if isinstance(result, ProverViolation) else violation
-    proved = () if certified is None else list_proved_properties(certified.claimed, certified.whole)
+    proved = () if certified is None else state_certificate(certified.claimed, certified.whole)
+    proofs = [fact for fact in proved if isinstance(fact, Proved)]
     recovery = () if certified is None else certified.claimed.manifest.recovery
     if not checker.verdicts:
-        checker.run_checks([first], proved, recovery)
+        checker.run_checks([first], proofs, recovery)
         if checker.is_violated:  # A reader finds the check's own counterexample, which is usually shorter.
             runless = []
             if _has_safety_violation(checker.verdicts) or not _is_unsafe_run(violation):
@@ -141,10 +142,10 @@ def collect_inputs(
     checker.verdicts += runless
     if scope.runs_later_checks(
         violation is None and not checker.is_violated and (is_unlimited or not is_brief),
-        is_proved=any(proof.sizes for proof in proved),
+        is_proved=bool(proofs),
         has_counterexample=violation is not None or is_unsafe,
     ):
-        checker.run_checks(others, *((proved, recovery) if scope.is_strict() else ()))
+        checker.run_checks(others, *((proofs, recovery) if scope.is_strict() else ()))
     checker.test_premises()
     needed: dict[str, Mapping[str, ClauseJustification]] = {}
     if certified is not None:

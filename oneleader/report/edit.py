@@ -106,11 +106,11 @@ def _build_claim(evidence: Evidence, row: PropertyRow, unmet: UnmetPremise | Non
 def _describe_environment(evidence: Evidence, row: PropertyRow) -> Statement | None:
     """Describe the network and faults of a proof, or those common to all checks in which a property holds."""
     protocol = evidence.protocol
-    proofs = (item for item in evidence.believed if row.name in item.properties and item.sizes)
+    proofs = (fact for fact in evidence.believed if fact.name == row.name)
     if row.answer == PROVED and (proof := next(proofs, None)):
         return describe_proof_environment(protocol, proof)
     if row.answer == PROVED:  # A proof of recovery builds on the main proof.
-        main = evidence.believed[0]
+        main = evidence.certified[0].scope
         return describe_environment(main.network, main.faults, timed=False)
     claim = next(item for item in protocol.properties if item.name == row.name)
     if claim.kind is PropertyKind.REACHABLE or claim.within is not None:  # A time bound brings its own network.

@@ -13,7 +13,7 @@ from oneleader.modelcheck.evidence.ledger import Ledger
 from oneleader.modelcheck.evidence.outcome import Status
 from oneleader.modelcheck.evidence.table import Answer, Table
 from oneleader.modelcheck.liveness.results import TimelyResult
-from oneleader.modelcheck.proof.explain.facts import describe_exclusion, state_recovery
+from oneleader.modelcheck.proof.explain.facts import state_recovery
 from oneleader.modelcheck.proof.trusted.encode.claims import MINORITY_CANNOT_ELECT
 from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
@@ -30,7 +30,7 @@ from oneleader.report.node_settings import Deployment
 from oneleader.report.phrases import Sizes
 from oneleader.report.subject import Cluster, Subject
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import LIVENESS_KINDS, Fault, FaultKind, Network, Property, PropertyKind, Protocol
+from oneleader.spec.protocol import LIVENESS_KINDS, Property, PropertyKind, Protocol
 
 SOMEBODY_LEADS = "somebody leads"
 """A reachability property added to every spec, because one that never elects a leader is vacuously safe.
@@ -63,32 +63,13 @@ def remove_witness_from_model(model: Model) -> Model:
 
 
 @immutable
-class ProvedProperties:
-    """One claim of a certificate, which a report words as a whole: some properties, sizes, a network and faults.
-
-    `without` holds the faults of the spec that these properties assume not to happen.
-    """
-
-    properties: tuple[str, ...]
-    sizes: tuple[Sizes, ...]
-    network: Network
-    faults: tuple[Fault, ...]
-    without: frozenset[FaultKind] = frozenset()
-
-    @property
-    def facts(self) -> list[Proved]:
-        scopes = [Scope(sizes, self.network, self.faults) for sizes in self.sizes]
-        conditions = describe_exclusion(self.without)
-        return [Proved(name, scope, Method.INDUCTION, conditions) for name in self.properties for scope in scopes]
-
-
-@immutable
 class Evidence:
     """Everything that is known about a spec.
 
     Attributes:
         verdicts: The results of the checks that were run.
-        proved: What the certificate proves.
+        proved: What the certificate proves by induction. A group of properties without a proved size is open.
+            The detail of each fact has the faults that its property excludes.
         left_open: Descriptions of what the certificate does not prove.
         further: Violations that were found outside the checks.
         failed: Failures of the generated node in simulated runs that are not runs of the spec.
@@ -109,7 +90,7 @@ class Evidence:
 
     protocol: Protocol
     verdicts: tuple[Verdict, ...] = ()
-    proved: tuple[ProvedProperties, ...] = ()
+    proved: tuple[Proved | Open, ...] = ()
     left_open: tuple[str, ...] = ()
     further: tuple[Refuted, ...] = ()
     failed: tuple[str, ...] = ()
@@ -165,7 +146,7 @@ class Evidence:
         protocol = self.protocol
         known = {*STANDARD_NAMES, *(claim.name for claim in protocol.properties)}
         proofs = (
-            *(fact for claim in self.proved for fact in claim.facts),
+            *(fact for fact in self.proved if isinstance(fact, Proved)),
             *state_recovery(protocol, self.recovery, self.timely),
         )
         any_size = Scope.of_spec(protocol, expand_size(protocol, None))
@@ -189,8 +170,16 @@ class Evidence:
         return _keep_first(self.ledger.contradictions) if self.proved or self.recovery else ()
 
     @property
-    def believed(self) -> tuple[ProvedProperties, ...]:
+    def certified(self) -> tuple[Proved | Open, ...]:
+        """The facts of the certificate, starting with its main group, unless they are contradicted."""
         return () if self.contradicted else self.proved
+
+    @property
+    def believed(self) -> list[Proved]:
+        return [fact for fact in self.certified if isinstance(fact, Proved)]
+
+    def list_proved_sizes(self, name: str) -> list[Sizes]:
+        return [fact.scope.sizes for fact in self.believed if fact.name == name]
 
 
 def _state_checks(evidence: Evidence) -> Iterator[Fact]:

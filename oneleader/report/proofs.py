@@ -5,41 +5,49 @@ Anyone who rechecks the certificate can therefore confirm everything that the re
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from oneleader.modelcheck.base.words import count
+from oneleader.modelcheck.evidence.facts import Method, Open, Proved, Scope
+from oneleader.modelcheck.proof.explain.facts import NOT_PROVED, describe_exclusion
 from oneleader.modelcheck.proof.invariants.common.inferred_clauses import LEARNED_ROLE
 from oneleader.modelcheck.proof.trusted.certificate.manifest import CertificateContents, ClaimedSize, ClaimGroup
 from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import is_order_entry
 from oneleader.modelcheck.proof.trusted.scope import ANY, expand_size
 from oneleader.modelcheck.proof.trusted.statements import extract_claim_names, format_fault_kinds
-from oneleader.report.evidence import ProvedProperties
 from oneleader.report.model import Clause, Obligation, ProofPart, ProvedSize, Text, state
 from oneleader.report.phrases import describe_sizes
 from oneleader.report.properties import format_formula
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import FaultKind, Protocol
 
 
-def list_proved_properties(claimed: CertificateContents, whole: Protocol) -> tuple[ProvedProperties, ...]:
-    """Return the certificate's claims, one per set of excluded faults. `whole` is the spec with the invariant.
+def state_certificate(claimed: CertificateContents, whole: Protocol) -> tuple[Proved | Open, ...]:
+    """Return the facts of a certificate, by set of excluded faults. `whole` is the spec with the invariant.
 
-    If some properties are proved for further sizes, that claim comes last.
+    If some properties are proved for further sizes, those facts come last.
     """
-    claims = tuple(
-        ProvedProperties(
-            properties=tuple(extract_claim_names(group.claims.properties)),
-            sizes=tuple(expand_size(whole, _parse_size(size)) for size in group.claims.proved),
-            network=claimed.network,
-            faults=group.assumptions.left,
-            without=group.assumptions.without,
-        )
-        for group in claimed.groups
-    )
-    if (reduced := claimed.manifest.reduced) is None:
-        return claims
-    sizes = tuple(expand_size(whole, _parse_size(size)) for size in reduced.sizes)
-    return (*claims, replace(claims[0], properties=reduced.properties, sizes=sizes))
+
+    def state_group(group: ClaimGroup, names: Sequence[str], sizes: Iterable[str]) -> Iterator[Proved | Open]:
+        without = group.assumptions.without
+        general = Scope(expand_size(whole, None), claimed.network, group.assumptions.left)
+        scopes = [replace(general, sizes=expand_size(whole, _parse_size(size))) for size in sizes]
+        for name in names:
+            for scope in scopes:
+                yield Proved(name, scope, Method.INDUCTION, describe_exclusion(without), detail=without)
+            if not scopes:
+                yield Open(name, general, Method.INDUCTION, NOT_PROVED, detail=without)
+
+    facts: list[Proved | Open] = []
+    for group in claimed.groups:
+        facts += state_group(group, extract_claim_names(group.claims.properties), group.claims.proved)
+    if (reduced := claimed.manifest.reduced) is not None:
+        facts += state_group(claimed.groups[0], reduced.properties, reduced.sizes)
+    return tuple(facts)
+
+
+def get_excluded_faults(fact: Proved) -> frozenset[FaultKind]:
+    return fact.detail if isinstance(fact.detail, frozenset) else frozenset()
 
 
 def _parse_size(size: str) -> int | None:

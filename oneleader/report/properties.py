@@ -56,7 +56,7 @@ def build_rows(evidence: Evidence, describe: Callable[[str], PropertyVerdict]) -
     declared = {claim.name: claim for claim in evidence.protocol.properties}
     known = {
         *(result.name for item in evidence.explorations for result in item.properties),
-        *(name for item in evidence.believed for name in item.properties),
+        *(fact.name for fact in evidence.certified),
         *(item.name for item in evidence.refuted if item.name),
     }
     standard = [name for name in STANDARD_NAMES if name in known and name not in declared]
@@ -203,7 +203,7 @@ def describe_refutation(evidence: Evidence, name: str) -> PropertyVerdict | None
 
 
 def describe_proof(evidence: Evidence, name: str) -> PropertyVerdict | None:
-    if sizes := [size for item in evidence.believed if name in item.properties for size in item.sizes]:
+    if sizes := evidence.list_proved_sizes(name):
         return PropertyVerdict(PROVED, describe_sizes(evidence.protocol, sizes))
     if counts := evidence.list_recovery_sizes(name):
         return PropertyVerdict(PROVED, describe_recovery_sizes(evidence.protocol, counts), (state(NO_DEADLINE),))

@@ -8,8 +8,10 @@ from functools import cache
 
 from oneleader.codegen.python.package import generate_package
 from oneleader.codegen.python.template_values import RuntimeSupport
+from oneleader.modelcheck.evidence.facts import Method, Proved, Scope
 from oneleader.modelcheck.evidence.outcome import Outcome, Status
 from oneleader.modelcheck.evidence.table import Answer
+from oneleader.modelcheck.proof.explain.facts import describe_exclusion
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.search.schedule.checks import Options
 from oneleader.modelcheck.search.verdict import Coverage, Exploration, PropertyResult, Result, Verdict
@@ -17,7 +19,7 @@ from oneleader.modelcheck.semantics.properties import STANDARD_TEXTS
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.report import claims, properties
-from oneleader.report.evidence import Evidence, ProvedProperties
+from oneleader.report.evidence import Evidence
 from oneleader.report.model import NodeSettings, PropertyRow, QuotableClaim
 from oneleader.report.node_settings import Deployment, resolve_deployment
 from oneleader.spec.protocol import FaultKind, Protocol
@@ -88,15 +90,16 @@ def verdict(protocol: Protocol, *explorations: Exploration, never: tuple[str, ..
     return Verdict(protocol, protocol.checks[0].name, explorations, coverage, (), worst, "made up")
 
 
-def make_proved_properties(
+def make_proofs(
     protocol: Protocol, *sizes: tuple[int | None, ...], names: tuple[str, ...] = (LEADS,)
-) -> ProvedProperties:
-    return ProvedProperties(names, sizes, protocol.network, protocol.faults)
+) -> tuple[Proved, ...]:
+    return tuple(Proved(name, Scope.of_spec(protocol, size), Method.INDUCTION) for name in names for size in sizes)
 
 
-def without(proof: ProvedProperties, *kinds: FaultKind) -> ProvedProperties:
-    faults = tuple(fault for fault in proof.faults if fault.kind not in kinds)
-    return replace(proof, without=frozenset(kinds), faults=faults)
+def without(proofs: tuple[Proved, ...], *kinds: FaultKind) -> tuple[Proved, ...]:
+    faults = tuple(fault for fault in proofs[0].scope.faults if fault.kind not in kinds)
+    changes = {"conditions": describe_exclusion(frozenset(kinds)), "detail": frozenset(kinds)}
+    return tuple(replace(proof, scope=replace(proof.scope, faults=faults), **changes) for proof in proofs)
 
 
 def build_claims(evidence: Evidence, version: str) -> tuple[QuotableClaim, ...]:

@@ -21,7 +21,7 @@ from oneleader.modelcheck.search.schedule.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.report import claims, edit, phrases
 from oneleader.report.checks import build_check_section
-from oneleader.report.evidence import Evidence, ProvedProperties
+from oneleader.report.evidence import Evidence
 from oneleader.report.guarantees import list_lease_terms, list_runtime_assumptions
 from oneleader.report.model import ClaimStatus
 from oneleader.report.properties import describe_assumed_delay
@@ -41,7 +41,7 @@ from tests.report.made import (
     configure,
     list_property_results,
     make_exploration,
-    make_proved_properties,
+    make_proofs,
     verdict,
     without,
 )
@@ -69,7 +69,7 @@ def hash_of(protocol: Protocol) -> str:
 
 def test_proof_for_any_size_is_claimed_in_one_sentence() -> None:
     checked = verdict(RAFT, make_exploration(RAFT, (3,)))
-    evidence = Evidence(RAFT, (checked,), (make_proved_properties(RAFT, (3,), (None,)),))
+    evidence = Evidence(RAFT, (checked,), make_proofs(RAFT, (3,), (None,)))
     claim = "there is at most one leader per term (Oneleader 1.2.3"
     under = "under message loss, duplication, reordering, partitions and restarts"
     said = f"Proved: for any number of nodes, {under}, {claim}, spec {hash_of(RAFT)})."
@@ -77,9 +77,7 @@ def test_proof_for_any_size_is_claimed_in_one_sentence() -> None:
 
 
 def test_recovery_claim_states_its_condition() -> None:
-    evidence = Evidence(
-        RAFT, proved=(make_proved_properties(RAFT, (None,)),), recovery=(RecoveryProof(CAN_ELECT, None, ()),)
-    )
+    evidence = Evidence(RAFT, proved=make_proofs(RAFT, (None,)), recovery=(RecoveryProof(CAN_ELECT, None, ()),))
     assert build_claims(evidence, "1.2.3")[1].text.startswith(
         "Proved: for two or more nodes, under message loss, duplication, reordering and restarts, "
         "as long as a quorum of the nodes is up and connected, it can elect a new leader from every reachable state"
@@ -87,7 +85,7 @@ def test_recovery_claim_states_its_condition() -> None:
 
 
 def test_proof_for_fixed_sizes_names_them_and_excludes_others() -> None:
-    evidence = Evidence(RAFT, proved=(make_proved_properties(RAFT, (3,), (5,)),))
+    evidence = Evidence(RAFT, proved=make_proofs(RAFT, (3,), (5,)))
     assert first(evidence)[1].startswith("Proved: for 3 and 5 nodes, ")
     assert "For `one_leader_per_token`: a proof for sizes other than 3 and 5 nodes." in list_exclusions(evidence)
 
@@ -139,36 +137,36 @@ def test_refuted_claim_comes_first() -> None:
 
 def test_liveness_violation_is_listed_before_proof() -> None:
     wrong = make_exploration(RAFT, (3,), {**HOLDS, "there_is_a_leader": Result.VIOLATED})
-    found = build_claims(Evidence(RAFT, (verdict(RAFT, wrong),), (make_proved_properties(RAFT, (None,)),)), "1")
+    found = build_claims(Evidence(RAFT, (verdict(RAFT, wrong),), make_proofs(RAFT, (None,))), "1")
     assert [claim.standing for claim in found] == [ClaimStatus.REFUTED, ClaimStatus.PROVED]
     assert "`there_is_a_leader` does not hold" in found[0].text
 
 
 def test_proof_contradicted_by_counterexample_is_discarded() -> None:
     wrong = make_exploration(RAFT, (3,), {LEADS: Result.VIOLATED}, status=Status.VIOLATION)
-    evidence = Evidence(RAFT, (verdict(RAFT, wrong),), (make_proved_properties(RAFT, (None,)),))
+    evidence = Evidence(RAFT, (verdict(RAFT, wrong),), make_proofs(RAFT, (None,)))
     assert [claim.standing for claim in build_claims(evidence, "1")] == [ClaimStatus.REFUTED]
     assert any("a bug in Oneleader" in line for line in list_exclusions(evidence))
 
 
 def test_violation_at_other_size_keeps_proof_claim() -> None:
     wrong = make_exploration(RAFT, (4,), {LEADS: Result.VIOLATED}, status=Status.VIOLATION)
-    found = build_claims(Evidence(RAFT, (verdict(RAFT, wrong),), (make_proved_properties(RAFT, (3,)),)), "1")
+    found = build_claims(Evidence(RAFT, (verdict(RAFT, wrong),), make_proofs(RAFT, (3,))), "1")
     assert [claim.standing for claim in found] == [ClaimStatus.REFUTED, ClaimStatus.PROVED]
     assert found[1].text.startswith("Proved: for 3 nodes, ")
 
 
 def test_unreached_reachable_property_is_refuted() -> None:
     checked = verdict(RAFT, make_exploration(RAFT, (3,)), never=("a_second_term_is_led",))
-    found = build_claims(Evidence(RAFT, (checked,), (make_proved_properties(RAFT, (None,)),)), "1")
+    found = build_claims(Evidence(RAFT, (checked,), make_proofs(RAFT, (None,))), "1")
     assert found[0].standing is ClaimStatus.REFUTED
     assert "`a_second_term_is_led` is never reached" in found[0].text
 
 
 def test_property_that_excludes_a_fault_is_claimed_without_it() -> None:
     names = ("one_believes",)
-    apart = without(make_proved_properties(LEASE, (None, 1, 1), names=names), FaultKind.PAUSE)
-    found = build_claims(Evidence(LEASE, proved=(make_proved_properties(LEASE, (None, 1, 1)), apart)), "1")
+    apart = without(make_proofs(LEASE, (None, 1, 1), names=names), FaultKind.PAUSE)
+    found = build_claims(Evidence(LEASE, proved=make_proofs(LEASE, (None, 1, 1)) + apart), "1")
     assert found[0].text.startswith(
         "Proved: for any number of clients with 1 lock_service and 1 storage, under message loss, "
     )
@@ -191,13 +189,11 @@ def test_environment_description_matches_network_and_faults(flags: tuple[bool, .
 
 
 def test_exclusions_list_faults_that_the_spec_does_not_model() -> None:
-    said = " ".join(list_exclusions(Evidence(RAFT, proved=(make_proved_properties(RAFT, (None,)),))))
+    said = " ".join(list_exclusions(Evidence(RAFT, proved=make_proofs(RAFT, (None,)))))
     assert "disk loss" in said
     assert "message loss" not in said
     reliable = replace(RAFT, network=Network(loss=False, duplication=False, reordering=False))
-    assert "message loss" in " ".join(
-        list_exclusions(Evidence(reliable, proved=(make_proved_properties(reliable, (None,)),)))
-    )
+    assert "message loss" in " ".join(list_exclusions(Evidence(reliable, proved=make_proofs(reliable, (None,)))))
 
 
 def test_subsumed_searches_are_not_listed() -> None:
@@ -275,7 +271,7 @@ def list_kinds(evidence: Evidence) -> list[str]:
 
 
 def test_guarantees_are_claimed_instead_of_disclaimed() -> None:
-    evidence = Evidence(RAFT, proved=(make_proved_properties(RAFT, (None,)),), guarantees=tuple(Guarantee))
+    evidence = Evidence(RAFT, proved=make_proofs(RAFT, (None,)), guarantees=tuple(Guarantee))
     assert list_kinds(evidence) == ["claim.exclusive", "claim.proved", "claim.rejoin_exclusive"]
     exclusions = {statement.kind: statement.values for statement in claims.list_exclusions(evidence)}
     assert "not_claimed.pause" in exclusions
@@ -315,17 +311,17 @@ def test_expected_failover_follows_from_the_default_timers() -> None:
 )
 def test_proof_names_partitions_only_if_its_network_covers_them(network, has_delay, excluded, count) -> None:
     protocol = replace(LEASE, network=network, timing=replace(LEASE.timing, delay=1000 if has_delay else None))
-    proof = without(replace(make_proved_properties(protocol, (2, 1, 1)), faults=()), *excluded)
-    assert first(Evidence(protocol, proved=(proof,)))[1].count("partitions") == count
+    proof = without(make_proofs(replace(protocol, faults=()), (2, 1, 1)), *excluded)
+    assert first(Evidence(protocol, proved=proof))[1].count("partitions") == count
 
 
 def test_declared_partitions_are_named_once() -> None:
-    proof = replace(make_proved_properties(RAFT, (None,)), faults=(Fault(FaultKind.PARTITION),))
-    assert first(Evidence(RAFT, proved=(proof,)))[1].count("partitions") == 1
+    proof = make_proofs(replace(RAFT, faults=(Fault(FaultKind.PARTITION),)), (None,))
+    assert first(Evidence(RAFT, proved=proof))[1].count("partitions") == 1
 
 
 def test_guarantees_are_claimed_for_generated_nodes() -> None:
-    evidence = Evidence(RAFT, proved=(make_proved_properties(RAFT, (None,)),), guarantees=tuple(Guarantee))
+    evidence = Evidence(RAFT, proved=make_proofs(RAFT, (None,)), guarantees=tuple(Guarantee))
     sentences = "".join(f"{claim.text}\n" for claim in build_claims(evidence, "1.2.3"))
     assert_golden(Path(__file__).parent / "golden" / "guarantees.txt", sentences.replace(hash_of(RAFT), "HASH"))
 
@@ -333,8 +329,8 @@ def test_guarantees_are_claimed_for_generated_nodes() -> None:
 @pytest.mark.parametrize("is_wider", [False, True])
 def test_proof_for_a_less_reliable_network_is_an_exception_to_the_disclaimer(is_wider: bool) -> None:
     protocol = replace(RAFT, network=Network(loss=False, duplication=False, reordering=True))
-    proof = make_proved_properties(RAFT if is_wider else protocol, (None,))
-    kinds = [statement.kind for statement in claims.list_exclusions(Evidence(protocol, (), (proof,)))]
+    proof = make_proofs(RAFT if is_wider else protocol, (None,))
+    kinds = [statement.kind for statement in claims.list_exclusions(Evidence(protocol, (), proof))]
     assert ("not_claimed.wider_proof" in kinds) is is_wider
 
 
@@ -343,31 +339,31 @@ def test_every_claim_that_holds_quotes_the_assumptions(is_proved: bool) -> None:
     protocol = api.parse(edit_production("zones"))
     evidence = Evidence(protocol, (verdict(protocol, make_exploration(protocol, (3,))),), guarantees=tuple(Guarantee))
     if is_proved:
-        proved = (make_proved_properties(protocol, (None,)),)
+        proved = make_proofs(protocol, (None,))
         evidence = replace(evidence, proved=proved, recovery=(RecoveryProof(CAN_ELECT, None, ()),))
     assert ["spans_zones(node)" in claim.text for claim in build_claims(evidence, "1")] == [True] * (3 + is_proved)
 
 
 def test_recovery_claim_names_the_actions_of_its_proof() -> None:
     proof = RecoveryProof(CAN_ELECT, None, (Strategy(((Round("action", "campaign", "coordinator"),),)),))
-    evidence = Evidence(RAFT, proved=(make_proved_properties(RAFT, (None,)),), recovery=(proof,))
+    evidence = Evidence(RAFT, proved=make_proofs(RAFT, (None,)), recovery=(proof,))
     assert ["`campaign`" in claim.text for claim in build_claims(evidence, "1")] == [False, True]
 
 
 def test_limit_on_sizes_names_only_the_properties_that_have_it() -> None:
-    proofs = make_proved_properties(RAFT, (None,)), make_proved_properties(RAFT, (3,), names=(LEADS, "own"))
+    proofs = make_proofs(RAFT, (None,)) + make_proofs(RAFT, (3,), names=(LEADS, "own"))
     limits = claims.list_exclusions(Evidence(RAFT, proved=proofs))
     assert [limit.values["properties"] for limit in limits if limit.kind == "not_claimed.property_sizes"] == ["`own`"]
 
 
 def test_guarantee_that_the_configuration_turns_off_is_not_the_verdict() -> None:
-    evidence = Evidence(RAFT, proved=(make_proved_properties(RAFT, (None,)),), guarantees=(Guarantee.EXCLUSIVE,))
+    evidence = Evidence(RAFT, proved=make_proofs(RAFT, (None,)), guarantees=(Guarantee.EXCLUSIVE,))
     assert list_kinds(replace(evidence, deployment=configure(RAFT, exclusive=False)))[0] == "claim.proved"
 
 
 def test_each_property_is_claimed_once_for_its_widest_sizes() -> None:
-    fixed = make_proved_properties(LEASE, (3, 1, 1), names=(LEADS, "one_believes"))
-    general, own = build_claims(Evidence(LEASE, proved=(fixed, make_proved_properties(LEASE, (None, 1, 1)))), "1")
+    fixed = make_proofs(LEASE, (3, 1, 1), names=(LEADS, "one_believes"))
+    general, own = build_claims(Evidence(LEASE, proved=fixed + make_proofs(LEASE, (None, 1, 1))), "1")
     assert all(words in general.text for words in ("any number of clients", "one leader"))
     assert all(words in own.text for words in ("3 clients", "`one_believes`"))
 
@@ -480,8 +476,8 @@ def test_one_leader_at_a_time_is_disclaimed_unless_a_property_proves_it(formula:
         f"action lead: leads := true\nleader if leads with token term\nsafety alone{formula}\n"
     )
     for names, is_proved in ((("one_leader_per_token", "alone"), is_recognized), (("one_leader_per_token",), False)):
-        proof = ProvedProperties(names, ((None,),), protocol.network, protocol.faults)
-        kinds = {gap.kind for gap in claims.list_exclusions(Evidence(protocol, proved=(proof,)))}
+        proof = make_proofs(protocol, (None,), names=names)
+        kinds = {gap.kind for gap in claims.list_exclusions(Evidence(protocol, proved=proof))}
         assert (claims.STATED_EXCLUSIVITY in kinds, "not_claimed.exclusivity" in kinds) == (is_proved, not is_proved)
 
 
@@ -504,7 +500,7 @@ def test_one_leader_at_a_time_is_disclaimed_if_it_is_open_or_trivial(
         "leader if leads with token 1\nsafety alone: size({a in node if a.leads}) <= 1\ncheck c: 2 nodes\n"
     )
     searches = (make_exploration(protocol, (size,), {**HOLDS, "alone": result}) for size, result in results.items())
-    proofs = tuple(make_proved_properties(protocol, (size,), names=("alone",)) for size in proved)
+    proofs = make_proofs(protocol, *((size,) for size in proved), names=("alone",))
     gaps = claims.list_exclusions(Evidence(protocol, (verdict(protocol, *searches),), proofs))
     kinds = {gap.kind for gap in gaps}
     assert (claims.STATED_EXCLUSIVITY in kinds, "not_claimed.exclusivity" in kinds) == (is_stated, not is_stated)
@@ -527,5 +523,5 @@ def test_one_leader_at_a_time_is_disclaimed_if_its_check_omits_a_fault(omitted: 
 
 def test_failure_of_the_comparison_refutes_a_proved_spec() -> None:
     failed = Refuted("fault_tolerance", Scope.of_spec(RAFT, (3,)), Method.FAULT_SCENARIOS, "some found no leader")
-    evidence = Evidence(RAFT, proved=(make_proved_properties(RAFT, (None,)),), compared=(failed,))
+    evidence = Evidence(RAFT, proved=make_proofs(RAFT, (None,)), compared=(failed,))
     assert [claim.standing for claim in build_claims(evidence, "1")] == [ClaimStatus.REFUTED, ClaimStatus.PROVED]

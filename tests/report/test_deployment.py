@@ -40,7 +40,7 @@ from tests.report.made import (
     configure,
     load_built_in,
     make_exploration,
-    make_proved_properties,
+    make_proofs,
     make_settings,
     verdict,
 )
@@ -63,9 +63,7 @@ tls = { certificate = "SECRET", key = "SECRET", authority = "SECRET" }
 """
 REJOINS = RuntimeSupport("", ("term", "voted_for"), shifts_terms=True)
 ALL_PROPERTIES = (LEADS, *(claim.name for claim in RAFT.properties))
-PROVED_RAFT = Evidence(
-    RAFT, proved=(make_proved_properties(RAFT, (None,), names=ALL_PROPERTIES),), guarantees=(Guarantee.EXCLUSIVE,)
-)
+PROVED_RAFT = Evidence(RAFT, proved=make_proofs(RAFT, (None,), names=ALL_PROPERTIES), guarantees=(Guarantee.EXCLUSIVE,))
 
 
 def list_coverage(evidence: Evidence, *, holds: bool = True, **settings: object) -> dict[str, Coverage]:
@@ -122,7 +120,7 @@ def test_nothing_is_covered_unless_the_verdict_holds() -> None:
 
 
 def test_size_without_a_proof_or_a_search_is_not_covered() -> None:
-    evidence = Evidence(RAFT, (verdict(RAFT, make_exploration(RAFT, (3,))),), (make_proved_properties(RAFT, (4,)),))
+    evidence = Evidence(RAFT, (verdict(RAFT, make_exploration(RAFT, (3,))),), make_proofs(RAFT, (4,)))
     coverage = [list_coverage(evidence, nodes=nodes)["members"] for nodes in (3, 4, 5)]
     assert coverage == [Coverage.PARTIAL, Coverage.PARTIAL, Coverage.NONE]
 
@@ -153,7 +151,7 @@ def test_lease_bounds_are_not_covered_without_the_guarantee() -> None:
 
 
 def test_timed_spec_covers_only_its_own_durations() -> None:
-    evidence = Evidence(LEASE, proved=(make_proved_properties(LEASE, (None, 1, 1)[: len(LEASE.kinds)]),))
+    evidence = Evidence(LEASE, proved=make_proofs(LEASE, (None, 1, 1)[: len(LEASE.kinds)]))
     client = {"members": (), "uses_lock_service": True}
     assert list_coverage(evidence, **client)["timer lease"] is Coverage.FULL
     coverage = list_coverage(evidence, **client, timers={"lease": "1 min"})

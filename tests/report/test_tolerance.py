@@ -27,7 +27,7 @@ from tests.report.made import (
     configure,
     load_built_in,
     make_exploration,
-    make_proved_properties,
+    make_proofs,
     verdict,
 )
 from tests.sizing.compare.made import make_scenario_result
@@ -76,9 +76,7 @@ def test_quorums_with_constants_are_computed_for_the_values_in_the_table() -> No
 
 def test_results_are_stated_only_for_their_sizes() -> None:
     checked = (verdict(RAFT, make_exploration(RAFT, (4,))),)
-    rows = tabulate(
-        Evidence(RAFT, checked, (make_proved_properties(RAFT, (3,)),), recovery=(RecoveryProof(CAN_ELECT, 3, ()),))
-    )
+    rows = tabulate(Evidence(RAFT, checked, make_proofs(RAFT, (3,)), recovery=(RecoveryProof(CAN_ELECT, 3, ()),)))
     assert rows["safety"] == ["proved", "checked", "unchecked"]
     assert rows["elects"] == ["proved", "unchecked", "unchecked"]
 

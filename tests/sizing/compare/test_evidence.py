@@ -10,10 +10,10 @@ from oneleader.modelcheck.fault_tolerance.reference import ReferenceEngine
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, ScenarioResult, iter_crash_scenarios
 from oneleader.modelcheck.liveness.models.needs import Need
 from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof
-from oneleader.report.evidence import Evidence, ProvedProperties
+from oneleader.report.evidence import Evidence
 from oneleader.report.verify import _adopt_weaker_figures
 from oneleader.report.wording import load_wording
-from tests.report.made import build_claims
+from tests.report.made import build_claims, make_proofs
 
 AIDED = "quorum-can-elect-with-resume"
 
@@ -33,8 +33,8 @@ def test_proof_replaces_only_a_test_with_the_same_inputs(goal: str, needed: list
 
 def test_report_names_the_input_of_a_proof() -> None:
     protocol = api.load("raft")
-    safety = ProvedProperties(("one_leader_per_token",), ((3,),), protocol.network, protocol.faults)
-    evidence = Evidence(protocol, proved=(safety,), recovery=(RecoveryProof(AIDED, 3, ()),))
+    safety = make_proofs(protocol, (3,))
+    evidence = Evidence(protocol, proved=safety, recovery=(RecoveryProof(AIDED, 3, ()),))
     assert "`resume`" in load_wording().format(build_claims(evidence, "1")[-1].text)
 
 
