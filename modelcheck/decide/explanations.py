@@ -12,11 +12,14 @@ from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
 from oneleader.modelcheck.decide import refutation
 from oneleader.modelcheck.decide.derived_checks import list_larger_checks, raise_every_bound
+from oneleader.modelcheck.decide.inquiry import Inquiry
 from oneleader.modelcheck.proof.explain import counterexamples
 from oneleader.modelcheck.proof.explain.counterexamples import FailedProof, ProofFailure
 from oneleader.modelcheck.proof.explain.disjoint_quorums import find_disjoint_size
+from oneleader.modelcheck.proof.explain.findings import Diagnosis
 from oneleader.modelcheck.proof.explain.lease_advice import is_unproved_lease
 from oneleader.modelcheck.proof.invariants.counters.obstacles import find_obstacle
+from oneleader.modelcheck.proof.prove import explain_stopped_search
 from oneleader.modelcheck.proof.search.attempts import OVERTIME_SHARE, ProofOptions
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.semantics.properties import drop_liveness
@@ -108,3 +111,11 @@ def explain_failed_proof(proof: Proof, options: ProofOptions, run: RunContext = 
     strategies = (*explanations[:count], quorums, *explanations[count:])
     failure = run_strategies(strategies, FailedProof(proof, options), run)
     return None if isinstance(failure, Reason) else failure
+
+
+def explain_interruption(inquiry: Inquiry, run: RunContext) -> None:
+    """Add a counterexample to induction to the findings of a search that Ctrl-C has ended without a failure."""
+    task = inquiry.task
+    proof, failure = task.summarize(inquiry.liveness_failure)
+    if failure is None and (failure := explain_stopped_search(task, proof, run)) is not None:
+        task.findings.diagnosis = Diagnosis(proof, failure)

@@ -15,8 +15,8 @@ from oneleader.modelcheck.search.options import Options, build_default_options
 from oneleader.modelcheck.search.questions import plan_models
 from oneleader.modelcheck.search.reuse import EarlierRun
 from oneleader.modelcheck.search.safety.full_links import correct_for_full_link
-from oneleader.modelcheck.search.schedule.checks import explore
-from oneleader.modelcheck.search.verdict import Exploration
+from oneleader.modelcheck.search.schedule.checks import explore, run_check
+from oneleader.modelcheck.search.verdict import Exploration, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, Protocol, Row
@@ -30,6 +30,11 @@ def explore_in_row(
     search = correct_for_full_link(search, Check("compare", (replace(row, sizes=(model.sizes,)),)), options)
     open_ledger(protocol, options.run).add(*state_violations(search))
     return search
+
+
+def check_variant(variant: Protocol, check: Check, options: Options, *, reuse: bool = False) -> Verdict:
+    """Decide a check of a spec that the user has not written, such as a mutant. Its violations are not stored."""
+    return run_check(variant, check, options, reuse=reuse)
 
 
 def has_stored_check(protocol: Protocol, row: Row, run: RunContext) -> bool:

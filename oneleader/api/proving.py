@@ -26,6 +26,7 @@ from oneleader.api.guarantees import describe_peer_restoring, name_standings, pr
 from oneleader.api.results import Counterexample, Progress, Result, ignore
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext, call_once_after
 from oneleader.modelcheck.base.words import COLUMNS
+from oneleader.modelcheck.decide.explanations import explain_interruption
 from oneleader.modelcheck.decide.proof_plan import enter_proof, open_proof, prove_or_refute, tabulate_proof
 from oneleader.modelcheck.decide.refutation import judge_premises
 from oneleader.modelcheck.decide.request import Listener
@@ -39,7 +40,6 @@ from oneleader.modelcheck.proof.explain.write_certificate import (
     save_certificate,
 )
 from oneleader.modelcheck.proof.invariants.common.inferred_clauses import FoundClauses
-from oneleader.modelcheck.proof.prove import explain_stopped_search
 from oneleader.modelcheck.proof.purpose import Purpose
 from oneleader.modelcheck.proof.search.attempts import ProofOptions, count_proved_sizes
 from oneleader.modelcheck.proof.search.default_sizes import choose_proof_sizes
@@ -428,9 +428,7 @@ class ProofSession:
 
     def _explain_interruption(self, run: RunContext) -> None:
         with suppress(KeyboardInterrupt):  # A second Ctrl-C skips only this.
-            proof, failure = self.task.summarize(self.inquiry.liveness_failure)
-            if failure is None and (failure := explain_stopped_search(self.task, proof, run)) is not None:
-                self.task.findings.diagnosis = Diagnosis(proof, failure)
+            explain_interruption(self.inquiry, run)
 
     def _anticipate_size(self, size: int | None) -> None:
         """Run the encoding check that a proof of this size will probably need."""

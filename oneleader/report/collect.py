@@ -7,12 +7,14 @@ proof search runs.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import field, replace
+from dataclasses import field
 from functools import partial
 
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.decide.inquiry import open_ledger
+from oneleader.modelcheck.decide.inquiry import decide, open_ledger
+from oneleader.modelcheck.decide.request import Request
 from oneleader.modelcheck.decide.time_limit import TimeLimit
+from oneleader.modelcheck.decide.timely_plans import OUTAGES
 from oneleader.modelcheck.evidence import facts
 from oneleader.modelcheck.evidence.facts import Method, Proved, Refuted, state_run
 from oneleader.modelcheck.evidence.scopes import may_replace_searches
@@ -26,7 +28,7 @@ from oneleader.modelcheck.render.chart import render_chart
 from oneleader.modelcheck.render.conditions import warn_of_timely_findings
 from oneleader.modelcheck.search.conditions import FAILS_WITH_TIMERS
 from oneleader.modelcheck.search.models import describe_sizes
-from oneleader.modelcheck.search.random_runs import timely_runs
+from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.source_check.background import check_source
@@ -136,7 +138,7 @@ def collect_inputs(
                 result = certified
     timely: tuple[TimelyResult, ...] = ()
     if not _has_safety_violation(checker.verdicts):
-        timely = timely_runs.list_all_results(replace(protocol, checks=checks), run, pace)
+        timely = decide(Request(protocol, checks, Options(pace=pace)), OUTAGES, run).timely
     for warning in warn_of_timely_findings(timely):
         on_result(warning)
     checker.verdicts += runless

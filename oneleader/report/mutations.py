@@ -18,9 +18,9 @@ from oneleader.addons.mutate.classify import (
 from oneleader.addons.mutate.survey import OriginalViolatedError, Survey, SurveyRun
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.words import count
+from oneleader.modelcheck.decide.single_models import check_variant
 from oneleader.modelcheck.evidence.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.search.options import Options
-from oneleader.modelcheck.search.schedule.checks import run_check
 from oneleader.modelcheck.semantics.properties import LEADER_HOLDS_QUORUM, ONE_LEADER_PER_TOKEN
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.report.model import Mutant
@@ -108,7 +108,7 @@ def _select_traces(protocol: Protocol, survey: Survey, options: Options) -> Iter
 def _find_counterexample(protocol: Protocol, result: MutantResult, name: str, options: Options) -> Trace | None:
     """Return a trace of the mutant that violates the property `name` in the spec's first check, if any."""
     options = replace(options, only=frozenset({name}))
-    verdict = run_check(result.mutation.protocol, protocol.checks[0], options)
+    verdict = check_variant(result.mutation.protocol, protocol.checks[0], options)
     raise_if_interrupted(verdict)
     return next((exploration.trace for exploration in verdict.explorations if exploration.trace is not None), None)
 

@@ -14,6 +14,7 @@ from oneleader.api.checking import recall_explorations
 from oneleader.modelcheck.base.budgets import CHECK_THRESHOLD_STATES, NEEDS_PROOF_SECONDS, NEEDS_SEARCH_SECONDS
 from oneleader.modelcheck.base.run import OutOfTimeError, make_plain_run
 from oneleader.modelcheck.base.store.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.decide.single_models import check_variant
 from oneleader.modelcheck.evidence.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.needs import Need, merge_needs
@@ -21,7 +22,6 @@ from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProve
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import EngineOptions, Options
 from oneleader.modelcheck.search.safety.engines import EngineUnavailableError
-from oneleader.modelcheck.search.schedule.checks import run_check
 from oneleader.modelcheck.search.verdict import Exploration, collect_needs
 from oneleader.runtime.cluster.membership import ADD, REMOVE
 from oneleader.runtime.protocol.register.layout import BUILT_IN_IDENTITY
@@ -85,7 +85,7 @@ def _find_needs(
         limits = Limits(run=make_plain_run(jobs).within_cpu(NEEDS_SEARCH_SECONDS))
         options = Options(limits, EngineOptions(reduced_after=CHECK_THRESHOLD_STATES))
         unattended = replace(unattended, properties=claims)
-        explorations = run_check(unattended, check, options, reuse=is_reuse_enabled()).explorations
+        explorations = check_variant(unattended, check, options, reuse=is_reuse_enabled()).explorations
     except SpecError, EngineUnavailableError:
         return None
     raise_if_interrupted(*explorations)

@@ -5,11 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
-from oneleader.modelcheck.base.budgets import DEADLINE_STEPS
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.decide.timely_plans import find_paced_failure
 from oneleader.modelcheck.evidence.facts import Method, Refuted, Scope
-from oneleader.modelcheck.liveness.timely.deadlines import find_missed_deadline
-from oneleader.modelcheck.liveness.timely.stalls import find_stalls
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.semantics.pace import Pace
@@ -62,11 +60,6 @@ def find_failing_goal(request: Request, column: Column, goals: Iterable[Property
         claim = next(claim for claim in model.protocol.properties if claim.name == goal.name)
         faults = tuple(fault for fault in model.faults if fault.kind not in claim.without)
         model = replace(model, given=column.size.model.given, pace=pace, faults=faults)
-        if claim.within is not None:
-            if find_missed_deadline(model, claim, DEADLINE_STEPS, run.check)[0].is_violated:
-                return claim.name
-            continue
-        for result in find_stalls(model, [claim], DEADLINE_STEPS, run.check):
-            if result.fails_strictly and not any(fault.kind in result.claim.without for fault in faults):
-                return result.claim.name
+        if name := find_paced_failure(model, claim, run):
+            return name
     return ""

@@ -8,6 +8,7 @@ from dataclasses import replace
 from functools import cache
 
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.decide.timely_plans import needs_timely_runs, state_timely_failures
 from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Proved, Refuted, Scope, state_run
 from oneleader.modelcheck.evidence.ledger import Ledger
 from oneleader.modelcheck.evidence.scopes import proves_size
@@ -16,7 +17,6 @@ from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.fault_tolerance.scenarios import Scenario, ScenarioResult, iter_crash_scenarios
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS, RecoveryProof
-from oneleader.modelcheck.search.random_runs.timely_runs import may_have_findings
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.sizing.compare.check_results import Facts, find_figures, find_safety, list_refuted, state_unknown
@@ -115,7 +115,7 @@ class Record:
         self.is_promising = False
         self.deadline = run.deadline
         self.is_out_of_time = False
-        self.needs_timely_runs = request.proofs is None and run.budgets.tests_randomly and may_have_findings(protocol)
+        self.needs_timely_runs = request.proofs is None and needs_timely_runs(protocol, run)
         self.wait_for_trials: Callable[[], list[SimulationResult]] = list
         self.simulations: list[SimulationResult] = []
         self.cleanup = ExitStack()
@@ -265,16 +265,6 @@ class Record:
 
 def _leave_open(_protocol: Protocol, _sizes: tuple[int, ...], scenario: Scenario) -> ScenarioResult:
     return ScenarioResult(scenario, Survival.UNKNOWN, (), 0, 0.0, OUT_OF_TIME)
-
-
-def state_timely_failures(results: Sequence[TimelyResult]) -> list[Refuted]:
-    """Return a fact for each run that fails with realistic timing."""
-    facts = []
-    for result in (result for result in results if result.fails_strictly):
-        assert result.trace is not None and result.trace.violation is not None
-        reason = result.trace.violation.verdict or f"{result.claim.name} is violated"
-        facts.append(replace(state_run(result.trace, Method.SEARCH), name=result.claim.name, reason=reason))
-    return facts
 
 
 def _add_trials(protocol: Protocol, size: SizeResult, trials: Sequence[SimulationResult]) -> SizeResult:

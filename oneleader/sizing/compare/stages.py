@@ -3,21 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from contextlib import AbstractContextManager, suppress
+from contextlib import AbstractContextManager
 from dataclasses import replace
 
-from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
-from oneleader.modelcheck.decide.inquiry import open_ledger
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.decide.inquiry import decide
 from oneleader.modelcheck.decide.known_runs import RunFilter, find_run
+from oneleader.modelcheck.decide.request import Request
 from oneleader.modelcheck.decide.single_models import has_stored_check
+from oneleader.modelcheck.decide.timely_plans import TIMELY_FINDINGS
 from oneleader.modelcheck.evidence.outcome import raise_if_interrupted
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.fault_tolerance.engines import Engines, open_engines
 from oneleader.modelcheck.fault_tolerance.scenarios import Scenario, describe_scenario
-from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.proof.search.recovery.extend import is_election_promising
 from oneleader.modelcheck.search.options import Options
-from oneleader.modelcheck.search.random_runs.timely_runs import list_timely_findings
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
 from oneleader.modelcheck.search.reuse import recall_or_compute
 from oneleader.modelcheck.search.schedule.tasks import NO_ANSWER
@@ -35,7 +35,7 @@ from oneleader.sizing.compare.check_results import (
 )
 from oneleader.sizing.compare.number_format import join_words
 from oneleader.sizing.compare.proofs import find_violation
-from oneleader.sizing.compare.record import Cells, Record, ToleranceEvidence, state_timely_failures
+from oneleader.sizing.compare.record import Cells, Record, ToleranceEvidence
 from oneleader.sizing.compare.sizes import check_after
 from oneleader.sizing.compare.tolerance import evaluate_tolerance
 from oneleader.spec.protocol import Check, Protocol, Row
@@ -82,11 +82,8 @@ def take_timely_runs(record: Record, cells: Cells, run: RunContext) -> Cells:
     """Look for stalls, because the searches and the proofs of a recovery may fire any armed timer."""
     request = record.request
     scope = WalkScope((cells.sizes,), checks=(Check("compare", (request.row,)),))
-    timely: tuple[TimelyResult, ...] = ()
-    with suppress(OutOfTimeError):
-        timely = list_timely_findings(request.protocol, run.within(record.settings.seconds or None), scope)
-        open_ledger(request.protocol, run).add(*state_timely_failures(timely))
-    return replace(cells, timely=timely)
+    limited = run.within(record.settings.seconds or None)
+    return replace(cells, timely=decide(Request(request.protocol, timely=scope), TIMELY_FINDINGS, limited).timely)
 
 
 def check(record: Record, cells: Cells, run: RunContext) -> Cells:

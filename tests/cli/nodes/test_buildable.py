@@ -108,7 +108,7 @@ def test_search_that_runs_out_of_time_is_not_silent_about_inputs(monkeypatch):
 
 def test_recovery_that_is_proved_without_inputs_needs_no_search(monkeypatch):
     monkeypatch.setattr(unattended, "NEEDS_PROOF_SECONDS", math.inf)
-    monkeypatch.delattr(unattended, "run_check")
+    monkeypatch.delattr(unattended, "check_variant")
     spec = api.parse(api.load("production").source.text + "\ninput forget():\n    content := false\n")
     assert unattended.warn_about_requests(spec, "my.elect", shrink_check(spec.checks[0]), is_safe=True) == []
 

@@ -1,0 +1,69 @@
+"""The plans that take only the timely runs, for a command that shows their conditions or their times."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+
+from oneleader.modelcheck.base.budgets import DEADLINE_STEPS
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.scheduler import Reason, Strategy
+from oneleader.modelcheck.decide.inquiry import End, Inquiry, Plan
+from oneleader.modelcheck.evidence.facts import Method, Refuted, state_run
+from oneleader.modelcheck.liveness.results import TimelyResult
+from oneleader.modelcheck.liveness.timely.deadlines import find_missed_deadline
+from oneleader.modelcheck.liveness.timely.stalls import find_stalls
+from oneleader.modelcheck.search.random_runs import timely_runs
+from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.protocol import Property, Protocol
+
+
+def needs_timely_runs(protocol: Protocol, run: RunContext) -> bool:
+    return run.budgets.tests_randomly and timely_runs.may_have_findings(protocol)
+
+
+def state_timely_failures(results: Iterable[TimelyResult]) -> list[Refuted]:
+    """Return a fact for each run that fails with realistic timing."""
+    facts = []
+    for result in (result for result in results if result.fails_strictly):
+        assert result.trace is not None and result.trace.violation is not None
+        reason = result.trace.violation.verdict or f"{result.claim.name} is violated"
+        facts.append(replace(state_run(result.trace, Method.SEARCH), name=result.claim.name, reason=reason))
+    return facts
+
+
+def _seek_findings(inquiry: Inquiry, run: RunContext) -> End:
+    request = inquiry.request
+    assert request.timely is not None
+    inquiry.timely = timely_runs.list_timely_findings(request.protocol, run, request.timely)
+    return End.DECIDED
+
+
+def _measure_outages(inquiry: Inquiry, run: RunContext) -> End:
+    request = inquiry.request
+    protocol = replace(request.protocol, checks=tuple(request.checks))
+    inquiry.timely = timely_runs.list_all_results(protocol, run, request.options.pace)
+    return End.DECIDED
+
+
+def _enter_failures(inquiry: Inquiry, _: End | Reason) -> None:
+    inquiry.ledger.add(*state_timely_failures(inquiry.timely))
+
+
+TIMELY_FINDINGS = Plan((Strategy("", _seek_findings),), conclude=_enter_failures)
+"""It leaves the results with a condition or a run in `Inquiry.timely`, and none if it runs out of time."""
+OUTAGES = replace(TIMELY_FINDINGS, steps=(Strategy("", _measure_outages),))
+"""It leaves all results there, with the times that they have measured."""
+
+
+def find_paced_failure(model: Model, claim: Property, run: RunContext) -> str:
+    """Test one goal in a model with the user's pace, and name the property that fails. Raises like `run.check`.
+
+    Such a run does not refute the spec, so it is not stored.
+    """
+    if claim.within is not None:
+        return claim.name if find_missed_deadline(model, claim, DEADLINE_STEPS, run.check)[0].is_violated else ""
+    for result in find_stalls(model, [claim], DEADLINE_STEPS, run.check):
+        if result.fails_strictly and not any(fault.kind in result.claim.without for fault in model.faults):
+            return result.claim.name
+    return ""
