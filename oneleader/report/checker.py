@@ -1,7 +1,7 @@
 """Run the model checker for a report, in such a way that a reader gets the same results on any machine.
 
 The checks follow a plan without CPU budgets. The cheap search for a violation has some, so a report keeps only the run
-that it finds, which a reader replays.
+that it finds, which a reader replays. `earlier_checks` says which results of `check` a report may take.
 """
 
 from __future__ import annotations

@@ -7,7 +7,8 @@ The certificate of version 4 claims only the guarantees of `raft`, and the repor
 The last two have a baseline, a node configuration and notes. Release 0.4.0 wrote `report-v4-unfinished` for a spec
 with a constant, an assumption and actions, with its prover disabled and a limit that stopped one `recovers` search.
 Release 0.9.0 wrote those of format 7, which the tests in `tests/cli/reporting` verify.
-That of format 9 is for `raft`, with a configuration, zones, round trips and pauses."""
+That of format 9 is for `raft`, with a configuration, zones, round trips and pauses.
+That of format 10 is for a small election whose only check is covered by its proof."""
 
 from __future__ import annotations
 
@@ -131,6 +132,11 @@ def test_report_holds_once_its_assets_are_released(name: str, tmp_path: Path, mo
 @pytest.mark.usefixtures("default_walks")
 def test_report_with_an_environment_holds_once_its_assets_are_released(tmp_path, monkeypatch) -> None:
     test_report_holds_once_its_assets_are_released("report-v9", tmp_path, monkeypatch)
+
+
+@pytest.mark.usefixtures("default_walks")
+def test_report_with_a_proved_first_check_holds_once_its_assets_are_released(tmp_path, monkeypatch) -> None:
+    test_report_holds_once_its_assets_are_released("report-v10", tmp_path, monkeypatch)
 
 
 def test_released_report_holds_although_its_unfinished_check_now_finishes(tmp_path: Path) -> None:
