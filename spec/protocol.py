@@ -830,7 +830,7 @@ class Property:
     """A time bound in milliseconds, or None if there is none.
 
     For `stays`, it is the maximum delay of a message to or from the quorum. For `recovers`, it is the maximum time to
-    recover.
+    recover. For `leads_to`, it is the maximum time from the left side to the right one, in a run without faults.
     """
     one_is_enough: bool = False
     """Whether a `recovers` must hold with a single surviving process of `quorum_of` instead of a quorum."""

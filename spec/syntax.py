@@ -583,7 +583,7 @@ class PropertyItem:
     """A property declaration.
 
     `keyword` is `safety`, `invariant`, `step`, `reachable`, `recovers`, `stays` or `leads_to`. `then` is the right-hand
-    side of a `leads_to`. `quorum` and `within` apply only to `recovers` and `stays`.
+    side of a `leads_to`. `quorum` applies only to `recovers` and `stays`, and `within` to those three.
     """
 
     keyword: str

@@ -144,11 +144,11 @@ def list_timely_properties(model: Model) -> list[Property]:
 
 
 def is_timely_property(claim: Property) -> bool:
-    return claim.kind in (PropertyKind.STAYS, PropertyKind.RECOVERS)
+    return claim.kind in (PropertyKind.STAYS, PropertyKind.RECOVERS) or has_deadline(claim)
 
 
 def has_deadline(claim: Property) -> bool:
-    return claim.kind is PropertyKind.RECOVERS and claim.within is not None
+    return claim.kind in (PropertyKind.RECOVERS, PropertyKind.LEADS_TO) and claim.within is not None
 
 
 def can_use_second_process(limits: Limits) -> bool:
@@ -236,7 +236,7 @@ def _check_every_run(
     grows_early: bool = False,
 ) -> LivenessResult:
     """Check a deadline, a `stays` without a quorum or a `leads_to`."""
-    if claim.kind is PropertyKind.RECOVERS:
+    if has_deadline(claim):
         from oneleader.modelcheck.liveness.searches.bounded_response import check_bounded_response
 
         return check_bounded_response(
@@ -253,6 +253,6 @@ def _check_every_run(
 
 
 def make_stopped_result(claim: Property, status: Status) -> LivenessResult:
-    if claim.kind is PropertyKind.RECOVERS:
+    if claim.kind is PropertyKind.RECOVERS or has_deadline(claim):
         return (RecoversResult if claim.within is None else BoundedResponseResult)(claim, stopped=status)
     return (StaysResult if claim.kind is PropertyKind.STAYS else LeadsToResult)(claim, stopped=status)

@@ -238,7 +238,10 @@ def _format_bounded_response(result: BoundedResponseResult, duration: str) -> It
     yield f"      {'only tested: ' if result.is_tested else ''}{result.describe()}"
     yield f"      {f'from {result.failing_states:,} of' if result.failing_states else 'checked from'} {states}"
     yield from _format_down_processes(result)
-    yield "      measured from when faults stop and all remaining processes are up, connected and not paused"
+    if result.claim.then is None:
+        yield "      measured from when faults stop and all remaining processes are up, connected and not paused"
+    else:
+        yield "      measured from when the left side is true"
     for line in result.timing:
         yield f"      {line}"
     if result.bounds:

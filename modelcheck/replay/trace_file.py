@@ -349,7 +349,7 @@ def _build_bounded_response_model(file: File, protocol: Protocol) -> Model:
     from oneleader.modelcheck.liveness.models.bounded_response_model import build_timed_protocol
 
     name = file.shows.property if file.shows is not None else ""
-    needs_time_limit = {ir.PropertyKind.RECOVERS: True, ir.PropertyKind.STAYS: False}
+    needs_time_limit = {ir.PropertyKind.RECOVERS: True, ir.PropertyKind.LEADS_TO: True, ir.PropertyKind.STAYS: False}
     claims = (
         candidate
         for candidate in protocol.properties

@@ -13,7 +13,11 @@ from typing import assert_never
 from oneleader.modelcheck.evidence.facts import Proved, Refuted, Scope
 from oneleader.modelcheck.evidence.scopes import covers
 from oneleader.modelcheck.evidence.table import Answer, Table
-from oneleader.modelcheck.liveness.models.bounded_response_model import has_stricter_timing, list_omitted_causes
+from oneleader.modelcheck.liveness.models.bounded_response_model import (
+    exclude_faults,
+    has_stricter_timing,
+    list_omitted_causes,
+)
 from oneleader.modelcheck.liveness.results import BoundedResponseResult, DisturbanceCount, StaysResult
 from oneleader.modelcheck.proof.trusted.recovery.claims import ELECTION_CLAIMS
 from oneleader.modelcheck.proof.trusted.recovery.schedule import (
@@ -290,12 +294,13 @@ def _describe_deadlines(evidence: Evidence) -> Iterator[Statement]:
                 _meets(other, result.claim.name) for other in siblings
             ):
                 faults = tuple(fault for fault in search.model.faults if fault.kind not in result.claim.without)
-                world = describe_environment(search.model.network, faults, timed=True)
+                assumed_model = exclude_faults(replace(search.model, faults=faults), result.claim)
+                world = describe_environment(assumed_model.network, assumed_model.faults, timed=True)
                 key = result.claim.name, load_wording().format(world)
                 found.setdefault(key, (world, []))[1].append((search, result))
     for (name, _), (world, pairs) in found.items():
         claim = state(
-            "claim.deadline",
+            "claim.deadline" if pairs[0][1].claim.then is None else "claim.response",
             sizes=describe_bounded_sizes(evidence.protocol, [search for search, _ in pairs]),
             environment=world,
             name=name,

@@ -100,7 +100,8 @@ def _build_result(evidence: Evidence, name: str, declared: Property | None, verd
 
 def _describe_timers(evidence: Evidence, claim: Property) -> Iterator[Statement]:
     """Yield what a recovery assumes about timers, and what the timely runs have found."""
-    if claim.kind is PropertyKind.RECOVERS and any(kind.timers for kind in evidence.protocol.kinds):
+    is_timed = claim.kind is PropertyKind.RECOVERS or (claim.then is not None and claim.within is not None)
+    if is_timed and any(kind.timers for kind in evidence.protocol.kinds):
         timing = evidence.protocol.timing
         if claim.within is not None and timing is None:
             yield state("remark.tested_deadline")
@@ -120,7 +121,7 @@ def describe_assumed_delay(evidence: Evidence, claim: Property) -> Iterator[Stat
         return
     if protocol.timing is not None and protocol.timing.delay is None:
         yield state("remark.no_delay")
-    elif protocol.timing is None and claim.kind is PropertyKind.RECOVERS:
+    elif protocol.timing is None and claim.kind is not PropertyKind.STAYS:
         pace = evidence.pace
         yield (
             state("remark.pace", pace=describe_pace(pace))
@@ -154,7 +155,8 @@ def format_formula(declared: Property) -> str:
             inputs = ", ".join(f"input {name}" for name in sorted(declared.without_inputs))
             return f"recovers{quorum}{within}{inputs and ' without '}{inputs}: {formula}"
         case PropertyKind.LEADS_TO:
-            return formula if declared.then is None else f"{formula} ~> {show(declared.then)}"
+            response = formula if declared.then is None else f"{formula} ~> {show(declared.then)}"
+            return f"without faults,{within}: {response}" if within else response
         case PropertyKind.STAYS:
             return f"stays{quorum}{within}: {formula}"
         case _:

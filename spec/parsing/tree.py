@@ -333,7 +333,8 @@ class Builder(Transformer_NonRecursive[Token, Any]):
     def leads_to(self, meta: Meta, children: list[Any]) -> syntax.PropertyItem:
         description, kind = _find_part(children, "description", ""), _find_part(children, "at", None)
         body, then = _find_part(children, "leads_to_body", None)
-        return syntax.PropertyItem("leads_to", children[0], description, kind, body, then, self._span(meta))
+        span, within = self._span(meta), _find_part(children, "within", None)
+        return syntax.PropertyItem("leads_to", children[0], description, kind, body, then, span, within=within)
 
     def no_faults(self, meta: Meta, _: list[Any]) -> syntax.FaultsItem:
         return syntax.FaultsItem((), self._span(meta))

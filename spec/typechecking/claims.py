@@ -265,8 +265,8 @@ def _check_claimed_condition(
 def _check_time_bound(item: syntax.PropertyItem, about: str | None, names: Names) -> int | None:
     """Return the `within` bound in milliseconds, or None if there is none.
 
-    For `recovers` it is a deadline. For `stays`, which must then be about a single process, it bounds the delay of
-    messages to and from the quorum.
+    For `recovers` and `leads_to` it is a deadline. For `stays`, which must then be about a single process, it bounds
+    the delay of messages to and from the quorum.
     """
     if item.within is None:
         return None

@@ -1,9 +1,10 @@
-"""Validate a saved counterexample to `recovers ... within`, using only the reference semantics."""
+"""Validate a saved counterexample to a deadline, using only the reference semantics."""
 
 from __future__ import annotations
 
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_late_run
 from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError, RefutedCounterexampleError
+from oneleader.modelcheck.liveness.models.model_preparation import list_subjects
 from oneleader.modelcheck.liveness.models.phases import FAULT_STEPS
 from oneleader.modelcheck.liveness.models.survivors import list_crash_groups
 from oneleader.modelcheck.liveness.reference.recovers import (
@@ -12,6 +13,7 @@ from oneleader.modelcheck.liveness.reference.recovers import (
     holds,
     is_covered_state,
 )
+from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind
 from oneleader.modelcheck.semantics.reference import advance_clocks, process_state
 from oneleader.modelcheck.traces.trace import Trace, Violation
@@ -32,12 +34,15 @@ def replay_bounded_response(trace: Trace, claim: Property) -> Violation:
             raise InvalidCounterexampleError(
                 f"step {number} is a fault or a recovery, but the trace claims that faults stop after step {begin}"
             )
+    if claim.then is not None and any(taken.step.kind in FAULT_STEPS for taken in trace.steps):
+        raise InvalidCounterexampleError(f"the run has a fault, but the deadline of {claim.name} assumes none")
     (timed,) = model.protocol.properties
+    end = find_goal(trace, timed)
     passed, latest = 0, 0
-    for number, state in enumerate(trace.states[begin:], begin):
+    for number in range(begin, len(trace) + 1):
         passed += number > begin and trace.steps[number - 1].step.kind is StepKind.TICK
         latest = passed * clocks.timing.tick
-        if holds(model, timed, timed.expression, state):
+        if number == end:
             if number < len(trace) or trace.loop is not None:
                 raise InvalidCounterexampleError(f"the goal is already true after step {number}")
             break
@@ -48,12 +53,32 @@ def replay_bounded_response(trace: Trace, claim: Property) -> Violation:
             return describe_late_run(trace.model, claim, None, gone, only_time_passes=True)
     assert claim.within is not None
     if latest <= claim.within:
-        if not holds(model, timed, timed.expression, trace.states[-1]):
+        if end is None:
             raise InvalidCounterexampleError(f"the run ends after {latest} ms, within the limit of {claim.within} ms")
         raise RefutedCounterexampleError(
             f"the goal is reached after {latest} ms, within the limit of {claim.within} ms"
         )
     return describe_late_run(trace.model, claim, latest, gone)
+
+
+def find_goal(trace: Trace, claim: Property) -> int | None:
+    """Return the number of steps after which the time limit of a run has been met, or None if it still runs at the end.
+
+    For a `leads_to`, each process that satisfies the left side when the limit starts has to reach the right one.
+    Raises RefutedCounterexampleError if there is no such process.
+    """
+    assert trace.calm is not None
+    model, states = trace.model, list(enumerate(trace.states))[trace.calm :]
+    if claim.then is None:
+        return next((number for number, state in states if holds(model, claim, claim.expression, state)), None)
+    subjects = list_subjects(model, claim)
+    waiting = [me for me in subjects if evaluate(claim.expression, build_property_scope(model, states[0][1], me))]
+    if not waiting:
+        raise RefutedCounterexampleError(f"the left side of {claim.name} is false when the time limit starts")
+    for number, state in states:
+        if not (waiting := [me for me in waiting if not evaluate(claim.then, build_property_scope(model, state, me))]):
+            return number
+    return None
 
 
 def _find_down_processes(model: Model, claim: Property, state: State) -> tuple[Name, ...]:

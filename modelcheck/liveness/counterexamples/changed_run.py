@@ -6,10 +6,11 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 
+from oneleader.modelcheck.liveness.counterexamples.bounded_response_replay import find_goal
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError, RefutedCounterexampleError, UnfairRunError
 from oneleader.modelcheck.liveness.models.stays_model import iter_protected_quorums
-from oneleader.modelcheck.liveness.reference.recovers import VisitCallback, holds, ignore_progress
+from oneleader.modelcheck.liveness.reference.recovers import VisitCallback, ignore_progress
 from oneleader.modelcheck.liveness.reference.stays import is_true
 from oneleader.modelcheck.semantics.model import Step
 from oneleader.modelcheck.semantics.reference import attempt_step
@@ -78,8 +79,8 @@ def _stop_at_outcome(trace: Trace, claim: Property) -> Trace:
     """End a run where it first reaches a goal with a deadline, or first loses a condition that must stay."""
     model, states = trace.model, list(enumerate(trace.states))
     ends = []
-    if trace.calm is not None and claim.kind is PropertyKind.RECOVERS:
-        ends = [number for number, state in states[trace.calm :] if holds(model, claim, claim.expression, state)]
+    if trace.calm is not None and claim.kind is not PropertyKind.STAYS:
+        ends = [] if (end := find_goal(trace, claim)) is None else [end]
     elif trace.settled is not None:
         ends = [
             number for number, state in states[trace.settled :] if not is_true(model, claim, model.spared[0], state)

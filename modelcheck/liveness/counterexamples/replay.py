@@ -80,6 +80,8 @@ def confirm_violation(
                 return replay_bounded_response(trace, claim)
             return confirm_dead_end(trace, claim, MAX_STATES, check_stop=check_stop)
         case PropertyKind.LEADS_TO:
+            if claim.within is not None:
+                return replay_bounded_response(trace, claim)
             violation = _replay_leads_to(trace, claim)
             if for_all_arguments and has_fair_inputs(trace.model):
                 _reject_argument_bounds(list_blocking_input_bounds(trace.model, claim, 0))

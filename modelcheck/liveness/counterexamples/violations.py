@@ -13,7 +13,7 @@ from oneleader.modelcheck.traces.trace import LastingFaults, Violation
 from oneleader.spec.fairness import Fairness
 from oneleader.spec.formatting.quote import quote
 from oneleader.spec.formatting.show import show_duration
-from oneleader.spec.protocol import Property
+from oneleader.spec.protocol import Property, Protocol
 
 
 def read_epoch_counter(model: Model, state: State, epoch: Epoch) -> int:
@@ -45,8 +45,7 @@ def describe_lasso(
     `model` is prepared for the property. `subject` is the index of the process that it is about, if any.
     """
     (claim,) = model.protocol.properties
-    assert claim.then is not None
-    text = f"{quote(model.protocol, claim.expression)} ~> {quote(model.protocol, claim.then)}"
+    text = quote_claim(model.protocol, claim)
     return Violation(claim.name, text, tuple(_describe_lasso(model, taken, loop, rises, fairness, subject)))
 
 
@@ -98,13 +97,20 @@ def describe_late_run(
     """
     took = "may never reach its goal" if latest is None else f"takes {show_duration(latest)}"
     clauses = tuple(_describe_late_run(claim, latest, gone, only_time_passes))
-    return Violation(claim.name, quote(model.protocol, claim.expression), clauses, f"{claim.name} {took}")
+    return Violation(claim.name, quote_claim(model.protocol, claim), clauses, f"{claim.name} {took}")
+
+
+def quote_claim(protocol: Protocol, claim: Property) -> str:
+    """Return the condition of a property, or both sides of a `leads_to`."""
+    return " ~> ".join(quote(protocol, side) for side in (claim.expression, claim.then) if side is not None)
 
 
 def _describe_late_run(
     claim: Property, latest: int | None, gone: Sequence[Name], only_time_passes: bool
 ) -> Iterator[str]:
     assert claim.within is not None
+    if claim.then is not None:
+        yield "no fault occurs, and the left side is true when the time limit starts"
     if gone:
         who = " and ".join(map(str, gone))
         yield f"{who} {'is' if len(gone) == 1 else 'are'} permanently down, and no other fault occurs"

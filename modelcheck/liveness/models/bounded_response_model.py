@@ -25,6 +25,8 @@ BOUND_INCREMENTS = (2, 6, 14)
 """The successive amounts by which variable bounds are raised after faults stop, while they block relevant steps."""
 EXTRA_LINK_CAPACITY = 1
 """The amount by which link bounds are raised."""
+NO_FAULTS = "no faults"
+"""What the deadline of a `leads_to` assumes."""
 DISPLAY_LINK_CAPACITY = 16
 """The capacity of a link in the model that is used to display a trace."""
 
@@ -59,7 +61,15 @@ def adapt_timing(timing: Timing) -> Timing:
 def has_stricter_timing(claim: Property) -> bool:
     """Return whether a property of a timed spec is checked under the assumptions of this module."""
     is_settling = claim.kind is PropertyKind.STAYS and claim.quorum_of is None
-    return is_settling or (claim.kind is PropertyKind.RECOVERS and claim.within is not None)
+    return is_settling or (claim.kind is not PropertyKind.STAYS and claim.within is not None)
+
+
+def exclude_faults(model: Model, claim: Property) -> Model:
+    """Return the model of a deadline. That of a `leads_to` is about runs without faults, although clocks may drift."""
+    if claim.kind is not PropertyKind.LEADS_TO:
+        return model
+    faults = tuple(fault for fault in model.faults if fault.kind is FaultKind.DRIFT)
+    return replace(model, faults=faults, network=replace(model.network, loss=False, duplication=False))
 
 
 def list_omitted_causes(protocol: Protocol) -> tuple[str, ...]:

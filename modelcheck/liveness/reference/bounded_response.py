@@ -1,4 +1,4 @@
-"""A simple, slow reference implementation of `recovers ... within`, on the reference semantics.
+"""A simple, slow reference implementation of deadlines, on the reference semantics.
 
 It is a fixed-point iteration: after `k` rounds, `late` holds the states from which `k` ticks can pass without the goal.
 """
@@ -19,10 +19,11 @@ from oneleader.modelcheck.liveness.reference.recovers import (
     is_covered_state,
     iter_stable_steps,
 )
+from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind
 from oneleader.modelcheck.semantics.reference import advance_clocks
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Property
+from oneleader.spec.protocol import Expression, Property
 
 FORCED_STEPS = frozenset((StepKind.DELIVER, StepKind.TIMEOUT))
 """The kinds of step that are forced by time, and need no fairness assumption."""
@@ -70,14 +71,25 @@ class WorstCaseDelay:
 
 
 def compute_worst_case_delay(
-    model: Model, claim: Property, groups: Sequence[Sequence[Name]] = ((),), on_visit: VisitCallback = ignore_progress
+    model: Model,
+    claim: Property,
+    groups: Sequence[Sequence[Name]] = ((),),
+    on_visit: VisitCallback = ignore_progress,
+    subject: Name | None = None,
 ) -> WorstCaseDelay:
+    """Return the worst case. For a `leads_to`, that starts from the states in which the `subject` has its left side."""
+
+    def is_true(condition: Expression, state: State) -> bool:
+        if claim.then is None:
+            return holds(model, claim, condition, state)
+        return bool(evaluate(condition, build_property_scope(model, state, subject)))
+
     early_bounds = set[str]()
     asked = {
         crash_and_heal(model, state, gone)
         for state in find_reachable_states(model, on_visit, early_bounds)
         for gone in groups
-        if is_covered_state(model, claim, state, gone)
+        if is_covered_state(model, claim, state, gone) and (claim.then is None or is_true(claim.expression, state))
     }
     successors: dict[State, list[State]] = {}
     ticks: dict[State, list[State]] = {}
@@ -92,7 +104,7 @@ def compute_worst_case_delay(
             continue
         on_visit()
         successors[state], ticks[state], owed[state] = [], [], []
-        if holds(model, claim, claim.expression, state):
+        if is_true(claim.then or claim.expression, state):
             goals.add(state)
             continue
         for after, kind, bound in iter_fault_free_steps(model, state):

@@ -1,9 +1,12 @@
-"""Check `recovers ... within` by computing the worst-case time to reach the goal after faults stop.
+"""Check a deadline by computing the worst-case time to reach the goal after faults stop.
 
 Time is measured from every reachable state in which each process is up, running and connected, or is permanently down
 if the property says so. Enabled steps then occur in any order, but time cannot advance while a timer is due or a
 message has reached its maximum delay. This is a longest-path problem, measured in ticks, over the states in which the
 goal is false. See `modelcheck/native/c/bounded_response.c`.
+
+The deadline of a `leads_to` is the same problem in a model without faults, from the states that satisfy its left side.
+It is solved for each process that the property is about.
 
 Symmetry and the other reductions merge only bisimilar states and preserve ticks, so merged states have the same
 worst-case time. A run that exceeds a bound counts up to that point. The time beyond the bound of a variable could be
@@ -19,7 +22,7 @@ from __future__ import annotations
 
 import ctypes
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import ExitStack
 from ctypes import byref, c_uint32, c_uint64, c_void_p
 from dataclasses import replace
@@ -28,7 +31,7 @@ from functools import cached_property, partial
 import numpy as np
 from numpy.typing import NDArray
 
-from oneleader.modelcheck.analysis.reductions import ALL
+from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY
 from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.liveness.counterexamples.dead_ends import TraceBuilder
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_late_run
@@ -40,12 +43,14 @@ from oneleader.modelcheck.liveness.graphs.packed_graph import (
 )
 from oneleader.modelcheck.liveness.models.bounded_response_model import (
     BOUND_INCREMENTS,
+    NO_FAULTS,
     build_bounded_response_model,
     build_display_model,
     describe_omitted_runs,
+    exclude_faults,
 )
 from oneleader.modelcheck.liveness.models.fair_actions import list_promised_inputs, withdraw_promises
-from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state, is_channel_bound
+from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state, is_channel_bound, list_subjects
 from oneleader.modelcheck.liveness.models.needs import Aids, Attempt, find_needs
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.liveness.models.survivors import count_max_down, list_crash_groups
@@ -78,6 +83,7 @@ class _Lateness(ctypes.Structure):
         ("never", c_uint64),
         ("cut", c_uint64),
         ("held", c_uint64),
+        ("asked", c_uint64),
         ("bounds", c_uint64),
         ("worst", c_uint32),
         ("ticks", c_uint32),
@@ -95,10 +101,13 @@ def check_bounded_response(
     added_capacity: int = 0,
     grows_early: bool = False,
 ) -> BoundedResponseResult:
-    """Check a `recovers ... within`, raising the bounds while they block relevant steps. See `LivenessTask`.
+    """Check a deadline, raising the bounds while they block relevant steps. See `LivenessTask`.
 
     Links get the `added_capacity` once faults stop, or from the start with `grows_early`.
     """
+    model = exclude_faults(model, claim)
+    subjects = (None,) if claim.then is None else list_subjects(model, claim)
+    reductions = reductions if subjects == (None,) else reductions - {SYMMETRY}
     task = LivenessTask(
         model, BoundedResponseResult(claim, max_down=count_max_down(model, claim)), limits, reductions, native
     )
@@ -110,7 +119,10 @@ def check_bounded_response(
         if grows_early:
             prepared = replace(prepared, lower_channel=assumed.channel + added_capacity)
         own = replace(task, model=assumed)
-        return own.search(prepared, _check_natively, _check_with_reference, raised_by=raised_by)
+        searches = (
+            (partial(_check_natively, subject), partial(_check_with_reference, subject)) for subject in subjects
+        )
+        return _select_worst(own.search(prepared, *engines, raised_by=raised_by) for engines in searches)
 
     def measure(assumed: Model) -> BoundedResponseResult:
         def search(raised_by: int) -> BoundedResponseResult:
@@ -139,7 +151,20 @@ def check_bounded_response(
     if model.protocol.timing is not None and model.protocol.timing.delay is None:
         advice = "      (the spec sets no `delay`, so add your message latency to this time)"
         result = replace(result, timing=(*result.timing, advice))
-    return task.finish(replace(result, timing=(*result.timing, *describe_omitted_runs(model.protocol))))
+    assumed = () if claim.then is None else (NO_FAULTS,)
+    return task.finish(replace(result, timing=(*assumed, *result.timing, *describe_omitted_runs(model.protocol))))
+
+
+def _select_worst(results: Iterable[BoundedResponseResult]) -> BoundedResponseResult:
+    """Combine the results of the processes. One whose left side is never true counts only if all are like that."""
+    found = []
+    for result in results:
+        if result.stopped is not None or result.reason in (Reason.TOO_LATE, Reason.NEVER_REACHED):
+            return result
+        found.append(result)
+    worst = max(found, key=lambda result: (result.start_states > 0, result.holds is None, result.latest or 0))
+    links = {name: max(getattr(result, name) for result in found) for name in ("full_link", "early_full_link")}
+    return replace(worst, bounds=tuple(sorted({bound for result in found for bound in result.bounds})), **links)
 
 
 def _make_result(
@@ -147,7 +172,9 @@ def _make_result(
 ) -> BoundedResponseResult:
     assert prepared.protocol.clocks is not None
     latest = None if delay.ticks is None else delay.ticks * prepared.protocol.clocks.timing.tick
-    if latest is None:
+    if blank.claim.then is not None and not delay.start_states:
+        reason = Reason.PREMISE_NEVER_TRUE
+    elif latest is None:
         reason = Reason.NEVER_REACHED
     elif latest > blank.limit:
         reason = Reason.TOO_LATE
@@ -172,33 +199,35 @@ def _make_result(
 
 
 def _check_with_reference(
-    task: LivenessTask[BoundedResponseResult], prepared: Model, on_visit: VisitCallback
+    subject: Name | None, task: LivenessTask[BoundedResponseResult], prepared: Model, on_visit: VisitCallback
 ) -> BoundedResponseResult:
     (timed_claim,) = prepared.protocol.properties
     groups, _ = list_crash_groups(task.model, task.claim)
     return _make_result(
-        task.blank, prepared, reference.compute_worst_case_delay(prepared, timed_claim, groups, on_visit)
+        task.blank, prepared, reference.compute_worst_case_delay(prepared, timed_claim, groups, on_visit, subject)
     )
 
 
 def _check_natively(
-    task: LivenessTask[BoundedResponseResult], compiled: CompiledModel, limits: Limits
+    subject: Name | None, task: LivenessTask[BoundedResponseResult], compiled: CompiledModel, limits: Limits
 ) -> BoundedResponseResult:
     groups, _ = list_crash_groups(task.model, task.claim)
     with open_graph(compiled, limits) as reached, open_graph(compiled, limits) as stable, ExitStack() as cleanup:
         reached.add_reachable_states()
         stable.seed(reached, groups, Phase.LEFT)
-        start_states = len(stable)
         declare_functions(compiled.core, "bounded_response.c")
         handle = c_void_p(compiled.core.late_new(stable.handle))
         if handle.value is None:
             raise MemoryError
         cleanup.callback(compiled.core.late_free, handle)
         counts = _Lateness()
-        stable.run(lambda: compiled.core.late_find(handle, int(Phase.LEFT), compiled.channel_bounds, byref(counts)))
+        number = -1 if task.claim.then is None else 0 if subject is None else subject.number
+        stable.run(
+            partial(compiled.core.late_find, handle, int(Phase.LEFT), compiled.channel_bounds, number, byref(counts))
+        )
         delay = reference.WorstCaseDelay(
             ticks=None if counts.ticks == NEVER else counts.ticks,
-            start_states=start_states,
+            start_states=counts.asked,
             waiting_states=counts.open,
             states=len(stable),
             failing_states=counts.never,

@@ -22,12 +22,12 @@ from oneleader.modelcheck.liveness.timely.cluster import Cluster, UndecidedRunEr
 from oneleader.modelcheck.liveness.timely.explanation import describe_future, describe_timeouts
 from oneleader.modelcheck.liveness.timely.observers import abstract_states
 from oneleader.modelcheck.liveness.timely.outages import Outage, list_trials, reveals_stall
-from oneleader.modelcheck.liveness.timely.runs import SEED, Start
+from oneleader.modelcheck.liveness.timely.responses import find_late_response
+from oneleader.modelcheck.liveness.timely.runs import SEED, Start, describe_assumptions
 from oneleader.modelcheck.liveness.timely.survey import Sample, Survey, iter_shorter_runs
 from oneleader.modelcheck.liveness.timely.trials import Trials
 from oneleader.modelcheck.liveness.timely.walks import lose_messages, read_state, take_walk
 from oneleader.modelcheck.semantics.model import Model, State, Step, StepKind, Successor
-from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.semantics.reference import attempt_step
 from oneleader.modelcheck.traces.trace import LastingFaults, Trace, Violation
 from oneleader.spec.formatting.quote import quote
@@ -44,6 +44,8 @@ def find_missed_deadline(
     model: Model, claim: Property, steps: int, check_stop: Callable[[], None], seed: int = SEED
 ) -> tuple[BoundedResponseResult, TimelyResult]:
     """Return the result of the property, and the times that were measured. The initial state must be valid."""
+    if claim.then is not None:
+        return _test_response(model, claim, check_stop), TimelyResult(model, claim)
     trials, rng = prepare_trials(model, claim), Random(seed)
     cluster, initial = trials.cluster, get_initial_state(trials.cluster.model)
     blank = BoundedResponseResult(claim, engine="python", max_down=count_max_down(model, claim), is_sampled=True)
@@ -88,13 +90,15 @@ def find_missed_deadline(
     is_open = not count or survey.has_unconfirmed_miss or survey.undecided_count > survey.measured_count
     passed = replace(blank, reason=Reason.TEST_UNDECIDED if is_open else Reason.TESTED_IN_TIME)
     result = found[0] if found else replace(passed, latest=0 if times.times is None else times.times.longest)
-    timing = () if cluster.tick else (_describe_assumptions(model.pace),)
+    timing = () if cluster.tick else (describe_assumptions(model.pace),)
     return replace(result, start_states=max(count, len(found)), failing_states=len(found), timing=timing), times
 
 
-def _describe_assumptions(pace: Pace) -> str:
-    messages = f"a round trip takes {pace.describe_round_trip()}" if pace.delays else "a message takes up to 1 ms"
-    return f"{pace.describe_timers()}, {messages}, and an action happens at once"
+def _test_response(model: Model, claim: Property, check_stop: Callable[[], None]) -> BoundedResponseResult:
+    """Test the deadline of a `leads_to`. A timed spec leaves it to the search, whose model without faults is small."""
+    if model.protocol.timing is not None:
+        return BoundedResponseResult(claim, engine="python")
+    return find_late_response(model, claim, check_stop)
 
 
 def prepare_trials(model: Model, claim: Property) -> Trials:

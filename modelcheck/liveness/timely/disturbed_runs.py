@@ -24,16 +24,17 @@ class DisturbedRun(DelayedRun):
 
     Attributes:
         slowness: The mean of a further, exponentially distributed delay of each message, in milliseconds.
+        requests: The actions and inputs that happen as soon as they can.
         has_lost_message: Whether `lose_first` has found its message.
     """
 
     def __init__(self, cluster: Cluster, start: Start, rng: Random, *, is_quick: bool = False) -> None:
-        assert cluster.timers
         self._rates: Sequence[float] = ()
         super().__init__(cluster, start, rng)
         if is_quick:
             self._delays = ()
         self.slowness = 0.0
+        self.requests: Sequence[str] = cluster.actions
         self._muted: int | None = None
         self._held: list[int] = []
         self.has_lost_message = False
@@ -107,7 +108,7 @@ class DisturbedRun(DelayedRun):
         self, is_done: Callable[[], bool], milliseconds: float, may_act: Callable[[], bool], max_steps: int = MAX_STEPS
     ) -> bool:
         """Return whether a condition on the local states comes true within some time. Raises UndecidedRunError."""
-        end, actions = self.now + milliseconds, self.cluster.actions
+        end, actions = self.now + milliseconds, self.requests
         changes, timeouts, requested = -1, self.timeouts, 0
         for _ in range(max_steps):
             if self.changes != changes and is_done():
@@ -119,16 +120,18 @@ class DisturbedRun(DelayedRun):
                 return False
             if actions and requested < MAX_REQUESTS and self.is_quiet and may_act() and self._act():
                 requested += 1
-            elif self.in_flight or (self._travelling and self._travelling[0][0] <= end) or min(self.due) <= end:
+                continue
+            due = min(self.due, default=math.inf)
+            if self.in_flight or (self._travelling and self._travelling[0][0] <= end) or due <= end:
                 self.advance(1)
             else:
-                self.idle((end - self.now) / (min(self.due) - self.now))
+                self.idle((end - self.now) / (due - self.now))
                 self.now = max(self.now, end)
                 return is_done()
         raise UndecidedRunError
 
     def _act(self) -> bool:
-        return any(self.request(self.cluster.actions) for _ in range(4 * len(self.cluster.actions)))
+        return any(self.request(self.requests) for _ in range(4 * len(self.requests)))
 
     def _send(self, deliveries: Sequence[int]) -> None:
         if self._is_doomed is not None and (lost := next(filter(self._is_doomed, deliveries), None)) is not None:

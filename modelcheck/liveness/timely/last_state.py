@@ -18,11 +18,13 @@ from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Need
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.liveness.models.survivors import list_crash_groups
 from oneleader.modelcheck.liveness.reference.recovers import VisitCallback, ignore_progress, is_covered_state
+from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.liveness.timely.cluster import Cluster, UndecidedRunError
 from oneleader.modelcheck.liveness.timely.deadlines import find_late_run
 from oneleader.modelcheck.liveness.timely.diagnosis import describe_stall, diagnose
 from oneleader.modelcheck.liveness.timely.explanation import explain_aftermath, resume_survivors
 from oneleader.modelcheck.liveness.timely.livelocks import describe_livelock, find_livelock
+from oneleader.modelcheck.liveness.timely.responses import find_late_response
 from oneleader.modelcheck.liveness.timely.restarts import covers_restarts, try_restarts
 from oneleader.modelcheck.liveness.timely.trials import THOROUGH, Trials
 from oneleader.modelcheck.liveness.timely.walks import read_state
@@ -39,6 +41,8 @@ def confirm_stall(
     trace: Trace, claim: Property, faults: LastingFaults, check_stop: VisitCallback = ignore_progress
 ) -> Violation:
     """Return the stall in which a trace ends, or raise `InvalidCounterexampleError` if it ends in none."""
+    if claim.then is not None and claim.within is not None and trace.model.protocol.timing is None:
+        return _confirm_late_response(trace, claim, check_stop)
     if claim.kind not in (PropertyKind.RECOVERS, PropertyKind.STAYS):
         raise InvalidCounterexampleError(f"`{claim.name}` is neither a `recovers` nor a `stays`")
     if trace.loop is not None or (trace.steps and trace.steps[-1].failure is not None):
@@ -47,6 +51,15 @@ def confirm_stall(
     if faults.has_restart:
         return _confirm_restart(trials, trace, check_stop)
     return _confirm(trials, trace, faults, counts_runs=True)
+
+
+def _confirm_late_response(trace: Trace, claim: Property, check_stop: VisitCallback) -> Violation:
+    result = find_late_response(trace.model, claim, check_stop)
+    if result.trace is not None and result.trace.violation is not None:
+        return result.trace.violation
+    if result.reason is Reason.TEST_UNDECIDED:
+        raise UnverifiableCounterexampleError("a run with realistic timing has a runtime error, or is too long")
+    raise RefutedCounterexampleError(f"with realistic timing, every tested run meets the deadline of {claim.name}")
 
 
 def _confirm_restart(trials: Trials, trace: Trace, check_stop: VisitCallback) -> Violation:

@@ -11,6 +11,7 @@ from typing import NamedTuple, Self
 
 from oneleader.modelcheck.liveness.timely.cluster import Cluster, Effect, Locals
 from oneleader.modelcheck.semantics.model import Name, Step, StepKind
+from oneleader.modelcheck.semantics.pace import Pace
 
 SEED = 1
 JITTER = 1e-6
@@ -23,6 +24,12 @@ MAX_DELAY, DELAYS_PER_TIMEOUT = 1.0, 20
 """A delayed message takes between half of this many milliseconds and all, or less if a timer is very short."""
 UNTRIED_RATE = 0.3
 """How often an input gets an argument beyond the bounds of the model, if it may react to one."""
+
+
+def describe_assumptions(pace: Pace) -> str:
+    """Say what the test of a deadline assumes in a spec without clocks."""
+    messages = f"a round trip takes {pace.describe_round_trip()}" if pace.delays else "a message takes up to 1 ms"
+    return f"{pace.describe_timers()}, {messages}, and an action happens at once"
 
 
 class Start(NamedTuple):

@@ -24,11 +24,13 @@ struct late {
     uint64_t count, first_room, to_room;
     uint32_t *ticks, *part; /* by state; a component is identified by its first visited state */
     uint64_t asked; /* number of start states */
+    int64_t subject; /* for a `leads_to`, the process whose two conditions count; -1 for a `recovers` */
 };
 
 struct lateness {
     uint64_t open, never, cut; /* start states where the goal is false; may never hold; is undecided */
     uint64_t held; /* start states that can reach a timelock */
+    uint64_t asked; /* start states that satisfy the left side of a `leads_to`; otherwise all */
     uint64_t bounds; /* mask of the bounds that blocked a step */
     uint32_t worst, ticks, first_cut;
 };
@@ -66,7 +68,7 @@ static int late_expand(struct late *l, int phase, uint64_t harmless, uint64_t *b
         if (!reserve(g, &l->first, &l->first_room, number + 2, sizeof *l->first))
             return 0;
         l->first[number] = l->first[number + 1] = l->count;
-        if (holds(source, 0)) {
+        if (l->subject < 0 ? holds(source, 0) : model_holds(source, 1, l->subject)) {
             g->flags[number] |= GOOD | COMES;
             continue;
         }
@@ -204,10 +206,11 @@ static int late_count(struct late *l)
 }
 
 /* Compute the worst-case delay of the goal from the graph's current states. Returns a status. */
-API int late_find(struct late *l, int phase, uint64_t harmless, struct lateness *out)
+API int late_find(struct late *l, int phase, uint64_t harmless, int64_t subject, struct lateness *out)
 {
     struct graph *g = l->graph;
     l->asked = g->count;
+    l->subject = subject;
     g->bounds = 0;
     *out = (struct lateness){.worst = NOBODY, .first_cut = NOBODY};
     if (!late_expand(l, phase, harmless, &out->bounds))
@@ -216,6 +219,9 @@ API int late_find(struct late *l, int phase, uint64_t harmless, struct lateness 
     if (!late_count(l))
         return g->status;
     for (uint64_t i = 0; i < l->asked; i++) {
+        if (subject >= 0 && !model_holds(state_at(g, i), 0, subject))
+            continue;
+        out->asked++;
         out->open += !(g->flags[i] & GOOD);
         out->never += l->ticks[i] == NEVER;
         out->held += l->ticks[i] != NEVER && (g->flags[i] & HELD) != 0;

@@ -44,7 +44,11 @@ def list_goals(protocol: Protocol) -> list[Property]:
     """Return the properties to test. A timed spec states its own limit on delays, and keeps its timers."""
     if protocol.timed or is_correct_built_in(protocol.name, protocol.source.text):
         return []
-    return [claim for claim in protocol.properties if claim.kind is PropertyKind.RECOVERS]
+    return [claim for claim in protocol.properties if claim.kind is PropertyKind.RECOVERS or _is_response(claim)]
+
+
+def _is_response(claim: Property) -> bool:
+    return claim.kind is PropertyKind.LEADS_TO and claim.within is not None
 
 
 def build_pace(world: World, timers: Mapping[str, tuple[float, float]]) -> Pace:
