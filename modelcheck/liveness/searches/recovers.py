@@ -20,7 +20,7 @@ from __future__ import annotations
 
 import time
 import typing
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -83,6 +83,8 @@ from oneleader.modelcheck.native.partial_order.local_states import list_states_w
 from oneleader.modelcheck.semantics.model import Model, State, StepKind, Successor
 from oneleader.spec.protocol import Property
 
+type _Abandon = Callable[[RecoversResult], None]
+
 FIRST_STAGE_STATES, STAGE_GROWTH = 25_000, 4
 """The number of expanded states at which a dead end is first looked for, and the factor between the stages."""
 RUN_SEARCH_STAGES = (1_000, 4_000, 16_000, 64_000)
@@ -125,18 +127,6 @@ def check_recovers(
     blank = RecoversResult(claim, max_down=count_max_down(model, claim))
     task = LivenessTask(model, blank, limits, reductions, native)
 
-    def search(raised_by: int, extra_capacity: int = 0) -> RecoversResult:
-        prepared = build_recovers_model(model, claim, raised_by, extra_capacity)
-        return task.search(
-            prepared, _check_natively, _check_with_reference, raised_by=raised_by, extra_capacity=extra_capacity
-        )
-
-    def is_inconclusive(result: RecoversResult) -> bool:
-        return result.reason is Reason.NO_PATH_WITHIN_BOUNDS
-
-    def has_uncertain_need(result: RecoversResult) -> bool:
-        return not all(need.is_certain for need in result.needs)
-
     def search_local_states(raised_by: int) -> RecoversResult:
         prepared = build_recovers_model(model, claim, raised_by)
         return task.search(prepared, _check_local_states, lambda task, *_: task.blank, raised_by=raised_by)
@@ -145,23 +135,49 @@ def check_recovers(
         increments = list_bound_increments(model)
         for raised_by in increments:
             outcome = search_local_states(raised_by)
-            if has_uncertain_need(outcome) and raised_by < increments[-1]:
+            if _has_uncertain_need(outcome) and raised_by < increments[-1]:
                 retry = search_local_states(increments[-1])
                 outcome = retry if retry.holds or retry.stopped is Status.CANCELLED else outcome
             if outcome.holds or outcome.stopped in (Status.CANCELLED, Status.TIME):
                 return task.finish(outcome)
-            if not is_inconclusive(outcome):
+            if not _is_inconclusive(outcome):
                 break
+    abandoned: list[RecoversResult] = []
+    outcome = _search_with_more_room(task, abandoned.append)
+    if abandoned and not outcome.holds and outcome.stopped is None:  # Only whole graphs explain such a result.
+        outcome = _search_with_more_room(task, None)
+    return task.finish(outcome)
+
+
+def _is_inconclusive(result: RecoversResult) -> bool:
+    return result.reason is Reason.NO_PATH_WITHIN_BOUNDS
+
+
+def _has_uncertain_need(result: RecoversResult) -> bool:
+    return not all(need.is_certain for need in result.needs)
+
+
+def _search_with_more_room(task: LivenessTask[RecoversResult], on_abandon: _Abandon | None) -> RecoversResult:
+    """Search with higher bounds after stabilization while they may help. See `_check_natively` for `on_abandon`."""
+    model, claim, limits = task.model, task.claim, task.limits
+
+    def search(raised_by: int, extra_capacity: int = 0) -> RecoversResult:
+        prepared = build_recovers_model(model, claim, raised_by, extra_capacity)
+        natively = partial(_check_natively, on_abandon=on_abandon)
+        return task.search(
+            prepared, natively, _check_with_reference, raised_by=raised_by, extra_capacity=extra_capacity
+        )
+
     first, *later = list_bound_increments(model)
     outcome = search(first)
     for more in later:
-        if is_inconclusive(outcome) and not (
+        if _is_inconclusive(outcome) and not (
             outcome.engine == "native" and _is_last_search(model, outcome.raised_by, outcome.bounds)
         ):
             # Sampling could miss the states that are in doubt, so they get a larger budget.
             task = replace(task, limits=replace(limits, max_graph_states=STAGE_GROWTH * limits.max_graph_states))
             outcome = search(more)
-        elif has_uncertain_need(outcome) and not reject_lost_messages(outcome).is_violated:
+        elif _has_uncertain_need(outcome) and not reject_lost_messages(outcome).is_violated:
             memory_bytes = min(limits.memory_bytes or REFINEMENT_BYTES, REFINEMENT_BYTES)
             task = replace(task, limits=replace(task.limits, memory_bytes=memory_bytes))
             retry = search(more)
@@ -169,15 +185,15 @@ def check_recovers(
                 outcome = retry
             elif retry.holds:
                 outcome = replace(outcome, needs=retry.needs)
-    while is_inconclusive(outcome) and (extra := _find_needed_capacity(model, outcome)):
+    while _is_inconclusive(outcome) and (extra := _find_needed_capacity(model, outcome)):
         retry = search(list_bound_increments(model)[-1], extra)
         if retry.stopped not in (None, Status.CANCELLED):
             break
         outcome = retry
-    if is_inconclusive(outcome) and (more := _find_needed_headroom(model, claim, outcome)):
+    if _is_inconclusive(outcome) and (more := _find_needed_headroom(model, claim, outcome)):
         retry = search(more, outcome.extra_capacity)
         outcome = retry if retry.holds or retry.stopped is Status.CANCELLED else outcome
-    return task.finish(outcome)
+    return outcome
 
 
 def reject_lost_messages(result: RecoversResult) -> RecoversResult:
@@ -260,16 +276,22 @@ def _check_local_states(task: LivenessTask[RecoversResult], compiled: CompiledMo
     return task.blank if needs and not may_lose_old_messages(task.model) else replace(result, needs=needs)
 
 
-def _check_natively(task: LivenessTask[RecoversResult], compiled: CompiledModel, limits: Limits) -> RecoversResult:
+def _check_natively(
+    task: LivenessTask[RecoversResult], compiled: CompiledModel, limits: Limits, on_abandon: _Abandon | None = None
+) -> RecoversResult:
     """Search the reachable states in stages, so that a shallow dead end is found early.
 
-    The states are in breadth-first order, so the first dead end of a stage is also the first of all.
+    The states are in breadth-first order, so the first dead end of a stage is also the first of all. With
+    `on_abandon`, a stage in which a bound blocks a recovery ends the search, because the rest cannot make it hold.
     """
     with open_graph(compiled, limits) as reached:
         pause = FIRST_STAGE_STATES
         while not reached.add_reachable_states(pause):
             result = _check_reached(task, reached, limits, is_partial=True)
             if result.failing_states:
+                return result
+            if on_abandon is not None and not result.holds:
+                on_abandon(result := _check_reached(task, reached, limits, is_partial=False))
                 return result
             # Blocked states are expensive, and only the last stage can decide them.
             pause = pause * STAGE_GROWTH if result.holds else 2**63
