@@ -17,6 +17,7 @@ from oneleader.modelcheck.evidence.outcome import raise_if_interrupted
 from oneleader.modelcheck.evidence.scopes import proves_size
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.invariants.common.clause_source import FIRST_SIZE
+from oneleader.modelcheck.proof.search.data_properties import has_data_property
 from oneleader.modelcheck.proof.search.default_sizes import choose_proof_sizes
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
@@ -89,16 +90,25 @@ def prove_sizes(protocol: Protocol, sizes: Sequence[int], run: RunContext, searc
     Raises:
         SafetyViolationError: The prover has found a violation.
     """
-    known = recall_proofs(protocol, run)
-    proved = _list_proved(protocol, known, (None, *range(1, MAX_SIZE + 1)))
+    proved = _recall_sizes(protocol, run)
     with suppress(UnprovableError, MissingSolverError, OutOfTimeError, SpecError):  # A search may still succeed.
         # The assumptions may allow only a few sizes. Otherwise a small one tells the solver what the others need.
         is_unlimited = None in choose_proof_sizes(protocol)
-        if is_unlimited and None not in proved:
-            proved |= _prove(protocol, (FIRST_SIZE, None), run, search_seconds)
-        if None not in proved and not proved.issuperset(sizes) and (FIRST_SIZE in proved or not is_unlimited):
+        is_about_data = has_data_property(protocol)  # The search then finds clauses only for fixed sizes.
+        if is_unlimited and None not in proved and not (is_about_data and proved.issuperset(sizes)):
+            proved |= _prove(protocol, (FIRST_SIZE, None), run, 0.0 if is_about_data else search_seconds)
+        has_prospect = FIRST_SIZE in proved or is_about_data or not is_unlimited
+        if None not in proved and not proved.issuperset(sizes) and has_prospect:
             proved |= _prove(protocol, sorted({*sizes, FIRST_SIZE} if is_unlimited else sizes), run, search_seconds)
     return {expand_size(protocol, size) for size in ([None] if None in proved else proved)}
+
+
+def is_known_to_be_proved(protocol: Protocol, cluster: Cluster, run: RunContext) -> bool:
+    return proves_size(protocol, recall_proofs(protocol, run), cluster)
+
+
+def _recall_sizes(protocol: Protocol, run: RunContext) -> set[int | None]:
+    return _list_proved(protocol, recall_proofs(protocol, run), (None, *range(1, MAX_SIZE + 1)))
 
 
 def _prove(protocol: Protocol, sizes: Sequence[int | None], run: RunContext, search_seconds: float) -> set[int | None]:

@@ -23,7 +23,7 @@ from oneleader.api.real_faults import (
     remove_delay_limit,
 )
 from oneleader.api.results import Counterexample
-from oneleader.api.safe_sizes import Cluster, SafetyViolationError, prove_sizes, search_cluster
+from oneleader.api.safe_sizes import Cluster, SafetyViolationError, is_known_to_be_proved, prove_sizes, search_cluster
 from oneleader.api.vetting import Vetting, format_check_command, list_checks
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunContext
@@ -50,7 +50,7 @@ from oneleader.spec.lowering.resizing import USUAL_SIZES, find_sized_index, resi
 from oneleader.spec.protocol import Check, PropertyKind, Protocol
 
 NEEDED_PROOF_FACTOR = 3
-"""How much longer the prover may search if a node could otherwise not start at one of the sizes."""
+"""How much longer the prover may search if a node could otherwise not start at one of the sizes, or for data."""
 SLOW_MESSAGES = "a message that takes longer than its `delay`, which no node can enforce"
 
 
@@ -251,7 +251,8 @@ def _collect(
     brief = budgets.GENERATION_CHECK_SECONDS
     for cluster in candidates.checks:  # Most bugs of one size take less time to find than a proof takes to fail.
         seconds = brief if cluster == first else budgets.GENERATION_GLANCE_SECONDS
-        if cluster not in known.tried and search(subject, cluster, seconds):
+        is_new = cluster not in known.tried and not is_known_to_be_proved(subject, cluster, run)
+        if is_new and search(subject, cluster, seconds):
             checked.add(cluster)
     standard = _list_standard_sizes(protocol, subject, run)
     findings = _Findings(checked=frozenset(checked), standard=frozenset(standard))
@@ -281,12 +282,11 @@ def _collect(
 
 def _choose_proof_seconds(subject: Protocol, findings: _Findings, candidates: Candidates) -> float:
     """Return the CPU time of the search for an invariant, which is longest if a usual size depends on it."""
-    # That search rarely succeeds for changing members or for application data, whose elections have other proofs.
-    if _has_founders(subject) or (findings.standard and has_data_property(subject)):
+    if _has_founders(subject):  # That search rarely succeeds for changing members, whose election has another proof.
         return 0.0
     if candidates.is_requested and not all(map(findings.may_start, candidates.required)):
         return budgets.GENERATION_REQUIRED_SECONDS  # The alternative is a search that may never end.
-    is_needed = not all(map(findings.may_start, candidates.checks))
+    is_needed = has_data_property(subject) or not all(map(findings.may_start, candidates.checks))
     return budgets.GENERATION_PROOF_SECONDS * (NEEDED_PROOF_FACTOR if is_needed else 1)
 
 
