@@ -165,6 +165,11 @@ class RunContext:
         """Return a context for a part of this run that also stops after `seconds` of CPU time."""
         return self if seconds == math.inf else replace(self, cpu_limits=(*self.cpu_limits, CpuBudget(seconds)))
 
+    def unless(self, is_answered: Callable[[], bool]) -> RunContext:
+        """Return a context for a part of this run that also stops once other work has found its answer."""
+        outer = self.is_superseded
+        return replace(self, is_superseded=lambda: is_answered() or (outer is not None and outer()))
+
     @contextmanager
     def draw_on(self, allowance: CpuAllowance, share: float = 1.0) -> Iterator[RunContext]:
         """Provide a context for a part of this run that also stops once it has spent a share of an allowance."""

@@ -16,6 +16,7 @@ from oneleader.modelcheck.evidence.scopes import list_safety_questions, proves_m
 from oneleader.modelcheck.proof.invariants.common.clause_source import FIRST_SIZE
 from oneleader.modelcheck.proof.purpose import ONLY_SAFETY
 from oneleader.modelcheck.proof.search.attempts import ProofOptions, count_proved_sizes
+from oneleader.modelcheck.proof.search.default_sizes import choose_proof_sizes
 from oneleader.modelcheck.proof.task import ProofTask
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.scope import MAX_SIZE, expand_size
@@ -29,19 +30,26 @@ from oneleader.spec.protocol import Protocol
 def prove_models(protocol: Protocol, models: Sequence[Model], run: RunContext, may_search: bool) -> list[SafetyProof]:
     """Return what is proved now or was proved before, as a `SafetyProver`. Raises like `run.check`.
 
-    A violation may be beyond the bounds, so it only leaves the models to their searches. The next `prove` shows it.
+    A violation may be beyond the bounds, so it is only stored. The plan takes it from there after the searches.
     """
     provable = [model for model in models if max(model.sizes) <= MAX_SIZE and _could_be_proved(protocol, model)]
     if not provable:
         return []
     proofs = recall_proofs(protocol, run)
     if not all(proves_model(protocol, proofs, model) for model in provable):
-        # A small size tells the solver which hypotheses the large ones need.
-        sizes = sorted({FIRST_SIZE, *(max(model.sizes) for model in provable)})
         with suppress(UnprovableError, MissingSolverError, SourceMismatchError):  # A search needs nothing of them.
+            sizes = _choose_sizes(protocol, provable, may_search=may_search)
             proofs += prove_safety(protocol, sizes, PROOF_BESIDE_SEARCH_SECONDS, run, may_search).ledger.proofs
     is_useful = any(proves_model(protocol, proofs, model) for model in provable)
     return [SafetyProof(protocol, tuple(proofs))] if is_useful else []
+
+
+def _choose_sizes(protocol: Protocol, models: Sequence[Model], *, may_search: bool) -> list[int | None]:
+    """Return the sizes to prove. A stored invariant takes less time for any number than for a fixed size."""
+    if not may_search and None in choose_proof_sizes(protocol):
+        return [None]
+    # A small size tells the solver which hypotheses the large ones need.
+    return [*sorted({FIRST_SIZE, *(max(model.sizes) for model in models)})]
 
 
 def _could_be_proved(protocol: Protocol, model: Model) -> bool:
@@ -53,7 +61,7 @@ def prove_safety(
     protocol: Protocol, sizes: Collection[int | None], cpu_seconds: float, run: RunContext, may_search: bool
 ) -> Inquiry:
     """Try the known invariants, and search for another one if that is allowed. Raises like `prove_or_refute`."""
-    options = ProofOptions.within_cpu(cpu_seconds, tuple(sizes))
+    options = replace(ProofOptions.within_cpu(cpu_seconds, tuple(sizes)), proves_parts=False)
     purpose = replace(ONLY_SAFETY, may_search=may_search)
     inquiry = open_proof(ProofTask(protocol, protocol, options, use_stored=True, purpose=purpose), run)
     proof, violation = prove_or_refute(inquiry, run)

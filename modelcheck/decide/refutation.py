@@ -11,6 +11,7 @@ from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.decide import derived_checks
 from oneleader.modelcheck.decide.inquiry import decide
+from oneleader.modelcheck.decide.known_proofs import recall_proofs
 from oneleader.modelcheck.decide.request import Listener, Request
 from oneleader.modelcheck.evidence.facts import Proved
 from oneleader.modelcheck.evidence.outcome import Limits, raise_if_interrupted
@@ -89,6 +90,7 @@ def _refute(
         timely=walks if is_live else None,
         asks_liveness=is_live,
         model_seconds=budgets.PREFLIGHT_CHECK_SECONDS,
+        proofs=recall_proofs(proof.original, run),
         listener=replace(listener or Listener(), on_verdict=verdicts.append),
     )
     is_interrupted = False

@@ -22,12 +22,13 @@ from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProve
 from oneleader.modelcheck.search.advice.coverage_gaps import judge_coverage
 from oneleader.modelcheck.search.advice.iterative_bounds import raise_bounds
 from oneleader.modelcheck.search.advice.premises import add_unmet_premises
-from oneleader.modelcheck.search.facts import state_verdicts, state_violations
+from oneleader.modelcheck.search.facts import state_proofs, state_verdicts, state_violations
 from oneleader.modelcheck.search.options import build_default_options, has_own_assumptions
 from oneleader.modelcheck.search.random_runs.sampling_turns import sample_in_turns
 from oneleader.modelcheck.search.random_runs.walks import WalkViolation, find_walk_violation
 from oneleader.modelcheck.search.schedule import plan as schedules
 from oneleader.modelcheck.search.schedule import tasks
+from oneleader.modelcheck.search.schedule.background_proof import SafetyProver
 from oneleader.modelcheck.search.schedule.evidence import SafetyProof
 from oneleader.modelcheck.search.schedule.runner import Runner
 from oneleader.modelcheck.search.verdict import Exploration, Verdict
@@ -67,6 +68,7 @@ def _search(
         inquiry.verdicts += map(publish, sampled)
         return Reason.INCONCLUSIVE
     proofs = [SafetyProof(inquiry.ledger.protocol, tuple(request.proofs))] if request.proofs else []
+    prover = _choose_prover(request, run) if is_whole else None
     runner = Runner(
         tasks.Request(
             request.protocol,
@@ -78,9 +80,9 @@ def _search(
             walks=request.walks,
             timely=request.timely,
             is_strict=request.is_strict,
-            prover=_choose_prover(request, run) if is_whole else None,
+            prover=prover,
             evidence=(*proofs, *request.evidence),
-            known_runs=_find_known_runs(request, run) if is_whole else None,
+            known_runs=_find_known_runs(request, run, has_prover=prover is not None) if is_whole else None,
             needs_coverage=needs_coverage,
             on_remark=listener.on_remark,
             on_size=listener.on_size,
@@ -113,12 +115,12 @@ def _explain_dead_end(exploration: Exploration) -> Exploration:
     return replace(exploration, trace=trace)
 
 
-def _find_known_runs(request: Request, run: RunContext) -> Callable[[], Iterable[Trace]] | None:
-    """Return the source of the stored violations, if there are any and the request is not confined to its bounds."""
+def _find_known_runs(request: Request, run: RunContext, *, has_prover: bool) -> Callable[[], Iterable[Trace]] | None:
+    """Return the source of the stored violations and the prover's, unless the request is confined to its bounds."""
     spec, scope, options = request.protocol, request.walks, request.options
     if not request.is_strict or scope is None or not scope.raises_bounds or options.limits.max_depth is not None:
         return None
-    if not has_own_assumptions(spec, options) or not may_have_runs(spec, run):
+    if not has_own_assumptions(spec, options) or not (has_prover or may_have_runs(spec, run)):
         return None
     wanted = RunFilter(
         sizes=scope.sizes or None,
@@ -128,7 +130,7 @@ def _find_known_runs(request: Request, run: RunContext) -> Callable[[], Iterable
     return partial(iter_runs, spec, run, wanted)
 
 
-def _choose_prover(request: Request, run: RunContext) -> tasks.SafetyProver | None:
+def _choose_prover(request: Request, run: RunContext) -> SafetyProver | None:
     """Allow a proof only for the spec's own checks with the default method. Limits do not change the question."""
 
     def prove(models: Sequence[Model], own: RunContext, may_search: bool) -> list[SafetyProof]:
@@ -216,6 +218,9 @@ def _enter_verdicts(inquiry: Inquiry, _: End | Reason) -> None:
     deepening, agenda = inquiry.deepening, inquiry.agenda
     deeper = [] if deepening is None or deepening.violated is None else [deepening.violated]
     with suppress(KeyboardInterrupt):  # Ctrl-C must not discard the verdict.
+        if agenda is not None and agenda.request.prover is not None and not deeper:
+            proofs = (fact for proof in agenda.record.proofs for fact in proof.facts)
+            inquiry.ledger.add(*state_proofs(proofs, inquiry.verdicts))
         inquiry.ledger.add(*state_verdicts([*inquiry.verdicts, *deeper], () if agenda is None else agenda.walks.tested))
 
 

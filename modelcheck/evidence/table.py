@@ -11,7 +11,7 @@ from enum import Enum
 from functools import cached_property
 
 from oneleader.modelcheck.evidence.facts import Size
-from oneleader.modelcheck.evidence.scopes import MIN_RECOVERING_SIZE, includes_size
+from oneleader.modelcheck.evidence.scopes import MIN_RECOVERING_SIZE, includes_size, list_safety_questions
 from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import LIVENESS_KINDS, Protocol
@@ -103,6 +103,17 @@ class Table:
         """The columns, from the smallest cluster to any number."""
         sizes = {cell.size for cell in self.cells}
         return sorted(sizes, key=lambda size: (None in size, sum(filter(None, size)), [n or 0 for n in size]))
+
+    @property
+    def proved_sizes(self) -> list[Size]:
+        """The columns in which every safety property is proved, without those that another one includes."""
+
+        def is_proved(size: Size) -> bool:
+            cells = (self.get_cell(name, size) for name, _ in list_safety_questions(self.protocol, size))
+            return all(cell is not None and cell.mark is Mark.PROVED for cell in cells)
+
+        sizes = list(filter(is_proved, self.sizes))
+        return [size for size in sizes if not any(other != size and includes_size(other, size) for other in sizes)]
 
     def get_cell(self, name: str, size: Size) -> Cell | None:
         return self._by_place.get((name, size))

@@ -19,7 +19,7 @@ from oneleader.modelcheck.base.jobs import has_free_core
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
 from oneleader.modelcheck.proof.explain.counterexamples import Refutation, make_refutation
-from oneleader.modelcheck.proof.fixed_sizes import NAME
+from oneleader.modelcheck.proof.fixed_sizes import NAME, FixedSizeProver
 from oneleader.modelcheck.proof.handover import Handover
 from oneleader.modelcheck.proof.prove_counters import prove_with_counters, shorten_search
 from oneleader.modelcheck.proof.search import own_clauses, searches
@@ -150,6 +150,14 @@ def _continue_search(task: Induction, run: RunContext) -> Proof | Reason:
     return task.queue[0].attempt(task.attempts, task.side.watch(run))
 
 
+def _repeat_stored_proof(attempts: Attempts, run: RunContext) -> Proof | Reason:
+    """Also prove the election by itself, if the earlier command had no use for that."""
+    proof = repeat_stored_proof(attempts, run)
+    if isinstance(proof, Reason) or proof.proved or proof.reduced is not None or not attempts.options.proves_parts:
+        return proof
+    return replace(proof, reduced=FixedSizeProver(attempts, lambda _: None).prove_election(run, may_search=False))
+
+
 def _search_data_clauses(task: Induction, run: RunContext) -> Reason:
     task.side.search_data_clauses(run)
     return Reason.INCONCLUSIVE
@@ -237,7 +245,7 @@ SEARCH_DATA: Step = Strategy(
 
 PLAN: tuple[Step | Turn, ...] = (
     # The clauses that are already known
-    _make_step("trying the clauses that an earlier run has learned", repeat_stored_proof, has_stored_proof),
+    _make_step("trying the clauses that an earlier run has learned", _repeat_stored_proof, has_stored_proof),
     _make_step("checking that the encoding supports the spec", own_clauses.stop_if_hopeless),
     _make_step("trying the spec's own clauses", own_clauses.try_own_invariant, own_clauses.has_own_invariant),
     _make_step("applying the theorem about membership change", try_theorem, changes_members),

@@ -101,7 +101,7 @@ class SideSearch:
         attempts = self._attempts
         prover = FixedSizeProver(attempts, self._receive)
         is_beside = False
-        if attempts.reduced is None and self._worker is None:
+        if attempts.options.proves_parts and attempts.reduced is None and self._worker is None:
             self._worker = self._cleanup.enter_context(start_on_free_core(prove_election, run))
             if not (is_beside := self._worker is not None):
                 prove_election(self._receive, run)
@@ -113,7 +113,7 @@ class SideSearch:
             return
         self.close()
         self.proof = replace(self.proof, reduced=attempts.reduced)
-        if not self.is_decisive and attempts.reduced is None:
+        if attempts.options.proves_parts and not self.is_decisive and attempts.reduced is None:
             limited = run if attempts.options.requires_any else run.within_cpu(budgets.OPTIONAL_SIZE_SECONDS)
             with suppress(OutOfTimeError):
                 if (reduced := prover.prove_election(limited, may_search=True)) is not None:

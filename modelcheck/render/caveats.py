@@ -7,8 +7,11 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.number_bounds import find_untried_numbers
+from oneleader.modelcheck.base.budgets import SMALL_SIZE
 from oneleader.modelcheck.base.words import count, join_words
+from oneleader.modelcheck.evidence.facts import Size
 from oneleader.modelcheck.evidence.outcome import bound_omission_probability, describe_probability
+from oneleader.modelcheck.evidence.scopes import includes_size
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_network_assumption
 from oneleader.modelcheck.liveness.results import BoundedResponseResult, LeadsToResult, RecoversResult, StaysResult
@@ -132,18 +135,16 @@ def list_conditions(explorations: Sequence[Exploration]) -> Iterator[Fact]:
 
 
 def list_gaps(
-    verdicts: Sequence[Verdict], columns: Columns, unrun_count: int, *, is_cut_off: bool = False
+    verdicts: Sequence[Verdict], columns: Columns, unrun_count: int, proved: Sequence[Size], *, is_cut_off: bool = False
 ) -> Iterator[Fact]:
-    """Yield what the verdicts do not cover. `unrun_count` is the number of planned checks without a verdict."""
+    """Yield what the verdicts do not cover.
+
+    `unrun_count` is the number of planned checks without a verdict, and `proved` has the sizes whose safety is proved.
+    """
     explorations = list_explorations(columns)
     outcomes = [exploration.outcome for exploration in explorations if exploration.outcome is not None]
     liveness = [result for exploration in explorations for result in exploration.liveness]
-    is_bounded = any(outcome.reached for outcome in outcomes) or any(result.bounds for result in liveness)
-    yield Fact("other cluster sizes", beside_claims="other sizes")
-    if is_bounded:
-        yield Fact("runs that exceed the bounds", beside_claims="runs beyond the bounds")
-    for name, number in find_untried_numbers(explorations[0].model).items():
-        yield Fact(f"{name} near {number}, although the spec tests that number (add `{name} <= {number + 1}`)")
+    yield from _list_scope_gaps(explorations, proved)
     faults = (fault for exploration in explorations for fault in exploration.model.faults)
     network_faults = (name for exploration in explorations for name in exploration.model.network.faults)
     if omitted := list_omitted_faults(verdicts[0].protocol, faults, network_faults):
@@ -180,6 +181,8 @@ def list_gaps(
     ]:
         yield Fact(f"for a tested property, all but a random sample of {min(counts):,} states")
     for result in liveness:
+        if isinstance(result, StaysResult) and result.is_tested:
+            yield Fact(f"for {result.claim.name} where it is only tested, all but a random sample of runs")
         if isinstance(result, BoundedResponseResult) and result.is_tested:
             short = f"rare runs that miss the deadline of {result.claim.name}"
             yield Fact(f"{short}, because a spec without `timed` can only test it", short)
@@ -195,7 +198,30 @@ def list_gaps(
         yield Fact(f"every state that {count(walks, 'random walk')} did not visit")
     if (chance := bound_omission_probability(outcomes)) is not None:
         yield Fact(f"states that hash compaction may have missed: {describe_probability(chance)}")
-    yield from (Fact(warning) for verdict in verdicts for warning in warn_of_small_sizes(verdict))
+    if all(number is not None and number <= SMALL_SIZE for size in proved for number in size):
+        yield from (Fact(warning) for verdict in verdicts for warning in warn_of_small_sizes(verdict))
+
+
+def _list_scope_gaps(explorations: Sequence[Exploration], proved: Sequence[Size]) -> Iterator[Fact]:
+    """Yield the sizes and the numbers that are left out. A proof covers them for safety, but not for liveness."""
+    liveness = [result for exploration in explorations for result in exploration.liveness]
+    bounded = [search for search in explorations if search.outcome is not None and search.outcome.reached]
+    unproved = [search for search in bounded if not any(includes_size(size, search.model.sizes) for size in proved)]
+    is_liveness_bounded = bool(liveness and bounded) or any(result.bounds for result in liveness)
+    if not any(None in size for size in proved):
+        yield Fact("other cluster sizes", beside_claims="other sizes")
+    elif liveness:
+        yield Fact("liveness with other cluster sizes", beside_claims="liveness with other sizes")
+    if not proved and (bounded or is_liveness_bounded):
+        yield Fact("runs that exceed the bounds", beside_claims="runs beyond the bounds")
+    elif is_liveness_bounded:
+        yield Fact("liveness in runs that exceed the bounds", beside_claims="liveness beyond the bounds")
+    if proved and unproved:
+        sizes = join_words(merge_sizes(describe_sizes_without_given(search.model) for search in unproved))
+        yield Fact(f"safety beyond the bounds with {sizes}")
+    if unproved or liveness or not proved:
+        for name, number in find_untried_numbers(explorations[0].model).items():
+            yield Fact(f"{name} near {number}, although the spec tests that number (add `{name} <= {number + 1}`)")
 
 
 def _list_open_properties(verdicts: Sequence[Verdict], columns: Columns) -> Iterator[Fact]:

@@ -59,7 +59,7 @@ def list_claims(
             safety.setdefault((tuple(notes), mark), []).append(name)
     for (shared, mark), names in safety.items():
         texts = state_safety(protocol, names)
-        if mark != OK and FAILURE in names:
+        if mark not in (OK, Mark.PROVED.value) and FAILURE in names:
             texts.append(state_property(protocol, FAILURE))
         yield from (Claim(text, shared, mark) for text in texts)
     yield from liveness

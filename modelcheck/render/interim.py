@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from oneleader.modelcheck.base.words import join_words
+from oneleader.modelcheck.evidence.facts import Size
+from oneleader.modelcheck.evidence.scopes import includes_size
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.render.columns import describe_sizes_without_given, merge_sizes
 from oneleader.modelcheck.render.conditions import describe_conditions
@@ -53,7 +55,7 @@ def describe_interim(record: Record, walked: Sequence[Model]) -> Iterator[str]:
     yield from (f"  Running:  {line}" for line in running or ["proof-only invariants" if missing else "coverage"])
 
 
-def describe_known_sizes(verdicts: Sequence[Verdict], walked: Sequence[Model]) -> str:
+def describe_known_sizes(verdicts: Sequence[Verdict], walked: Sequence[Model], proved: Sequence[Size] = ()) -> str:
     """Say what is known about each size of an unfinished check, or nothing if all of them are open and untested.
 
     A size has the weakest result of its models. The best result comes first, and the others in the order of sizes.
@@ -64,7 +66,8 @@ def describe_known_sizes(verdicts: Sequence[Verdict], walked: Sequence[Model]) -
     unstarted = [report_unstarted(model) for verdict in verdicts for model in verdict.skipped_models]
     for search in sorted((*searches, *unstarted), key=lambda search: search.model.sizes):
         if not search.model.for_proofs:
-            evidence = [search.answer is Answer.HOLDS, _has_safety(search), search.model.sizes in tested, True]
+            is_safe = _has_safety(search) or any(includes_size(size, search.model.sizes) for size in proved)
+            evidence = [search.answer is Answer.HOLDS, is_safe, search.model.sizes in tested, True]
             grades[_name_cluster(search)] = max(grades.get(_name_cluster(search), 0), evidence.index(True))
     passed = [search for search in searches if grades.get(_name_cluster(search)) == 0]
     omissions = _list_omissions(passed, [*searches, *unstarted])

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import zip_longest
 
 from oneleader.modelcheck.base.words import format_table
+from oneleader.modelcheck.evidence.table import Mark, Table
 from oneleader.modelcheck.render.columns import (
     GROUPS,
     Column,
@@ -20,7 +21,6 @@ from oneleader.modelcheck.render.labels import name_property, quote_description
 from oneleader.modelcheck.search.verdict import STANDARD, Exploration, PropertyResult
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import FAILURE
-from oneleader.spec.protocol import Protocol
 
 NOT_CHECKED = "-"
 NOT_REACHED = "not reached"
@@ -32,9 +32,9 @@ def list_common_limits(columns: Columns) -> list[str]:
     return [limit for limit in next(iter(columns)).limits if all(limit in column.limits for column in columns)]
 
 
-def format_property_table(protocol: Protocol, columns: Columns, walked: Sequence[Model], width: int) -> Iterator[str]:
+def format_property_table(table: Table, columns: Columns, walked: Sequence[Model], width: int) -> Iterator[str]:
     """Yield the lines of the table. Columns that do not fit in `width` continue in another table below."""
-    words = {column: _word_cells(searches, walked) for column, searches in columns.items()}
+    words = {column: _word_cells(table, searches, walked) for column, searches in columns.items()}
     parts: list[list[Column]] = [[]]
     for column in columns:
         if parts[-1] and max(map(len, _format_part(columns, words, [*parts[-1], column]))) > width:
@@ -47,7 +47,7 @@ def format_property_table(protocol: Protocol, columns: Columns, walked: Sequence
     for line, row in zip(lines[len(lines) - len(rows) :], rows, strict=True):
         yield line
         if isinstance(row, PropertyResult):
-            description = quote_description(protocol, row.name)
+            description = quote_description(table.protocol, row.name)
             yield from textwrap.wrap(
                 description, width, initial_indent=DESCRIPTION_INDENT, subsequent_indent=DESCRIPTION_INDENT
             )
@@ -56,9 +56,11 @@ def format_property_table(protocol: Protocol, columns: Columns, walked: Sequence
         yield from _format_part(columns, words, part)
 
 
-def _word_cells(searches: Sequence[Exploration], walked: Sequence[Model]) -> dict[str, str]:
-    marks = {name: mark.value for name, mark in tabulate_column(searches, walked).items()}
-    return dict.fromkeys(list_unreached(searches), NOT_REACHED) | marks
+def _word_cells(table: Table, searches: Sequence[Exploration], walked: Sequence[Model]) -> dict[str, str]:
+    marks = tabulate_column(searches, walked)
+    proofs = (cell for cell in table.cells if cell.mark is Mark.PROVED and cell.size == searches[0].model.sizes)
+    marks |= {cell.name: cell.mark for cell in proofs}  # A proof holds with any bounds.
+    return dict.fromkeys(list_unreached(searches), NOT_REACHED) | {name: mark.value for name, mark in marks.items()}
 
 
 def _list_rows(columns: Columns) -> list[str | PropertyResult]:

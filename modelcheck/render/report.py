@@ -144,7 +144,7 @@ def format_exploration(
             yield f"    {restart_note}; the counts are those of the reduced search"
         if exploration.is_proved:
             yield "    safety is proved by induction; the counts are those of a short coverage search"
-        for bound in sorted(outcome.reached):
+        for bound in () if exploration.is_proved else sorted(outcome.reached):
             stops = ", and time may stop at it" if model.protocol.clocks is not None else ""
             verb = "may be" if outcome.flooded else "was"
             yield f"    the bound {bound} {verb} reached; runs that exceed it are not covered{stops}"
@@ -264,6 +264,9 @@ def _format_leads_to(result: LeadsToResult, duration: str) -> Iterator[str]:
 
 
 def _format_stays(result: StaysResult, duration: str) -> Iterator[str]:
+    if result.is_tested:
+        yield f"      only tested: {result.describe()}"
+        return
     assumption = f", while {describe_network_assumption(result.spared, result.claim)}" if result.claim.quorum_of else ""
     yield f"      {result.describe()}{assumption}"
     if result.states:

@@ -23,6 +23,12 @@ def describe_size(protocol: Protocol, size: Size) -> str:
     )
 
 
+def describe_proved_sizes(table: Table) -> str:
+    """Name the sizes for which every safety property is proved, or return an empty string."""
+    sizes = merge_sizes(describe_size(table.protocol, size) for size in table.proved_sizes)
+    return " and for ".join(sizes)
+
+
 def list_claim_rows(table: Table) -> list[str]:
     """Return the properties that have a cell, except for `reachable` ones, which only guard against vacuity."""
     sanity = {claim.name for claim in table.protocol.properties if claim.kind is PropertyKind.REACHABLE}

@@ -4,7 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Refuted, Scope, Searched, Tested, choose_method
+from oneleader.modelcheck.evidence.facts import (
+    Fact,
+    Method,
+    Open,
+    Proved,
+    Refuted,
+    Scope,
+    Searched,
+    Tested,
+    choose_method,
+)
 from oneleader.modelcheck.evidence.table import NO_DEAD_CODE, Answer
 from oneleader.modelcheck.search.answers import report_unstarted
 from oneleader.modelcheck.search.combine import REACHABLE
@@ -26,9 +36,21 @@ def state_verdicts(verdicts: Sequence[Verdict], walked: Iterable[Model] = ()) ->
         facts += own
         is_explained = any(isinstance(fact, Open) and not fact.is_optional for fact in own)
         if verdict.answer is Answer.UNKNOWN and not is_explained:
-            sizes = (None,) * len(verdict.protocol.kinds)
-            facts.append(Open("", Scope.of_spec(verdict.protocol, sizes), Method.SEARCH, verdict.reason))
+            facts.append(_state_unfinished(verdict))
     return [*facts, *_state_walks(walked, facts)]
+
+
+def state_proofs(proofs: Iterable[Proved], verdicts: Sequence[Verdict]) -> list[Fact]:
+    """Return what the prover has added to some checks without a violation. An unfinished check remains open."""
+    facts: list[Fact] = [fact for fact in proofs if fact.method is Method.INDUCTION]
+    if not facts or any(verdict.answer is Answer.VIOLATED for verdict in verdicts):
+        return []
+    return [*facts, *(_state_unfinished(verdict) for verdict in verdicts if verdict.answer is Answer.UNKNOWN)]
+
+
+def _state_unfinished(verdict: Verdict) -> Open:
+    sizes = (None,) * len(verdict.protocol.kinds)
+    return Open("", Scope.of_spec(verdict.protocol, sizes), Method.SEARCH, verdict.reason)
 
 
 def state_searches(searches: Sequence[Exploration], walked: Iterable[Model] = ()) -> list[Fact]:

@@ -106,7 +106,7 @@ def test_check_states_every_assumption_and_gap_in_both_forms(text: str, options:
         context = summarize_findings(findings, "spec", width).context
         assert max(map(len, context)) <= width
         long = unwrap(describe_findings(findings, width))
-        gaps = list_gaps(findings.verdicts, columns, findings.unrun_count)
+        gaps = list_gaps(findings.verdicts, columns, findings.unrun_count, findings.table.proved_sizes)
         assert_stated([*facts, *gaps], unwrap(context), long)
 
 

@@ -64,8 +64,10 @@ class ProofOptions:
     observer: Observer = Observer()
     learns_clauses: bool = True
     """Whether the search for clauses about data and the search without templates may run."""
+    proves_parts: bool = True
+    """Whether the election is proved without the properties of its data too, which may succeed for more sizes."""
     has_searched_data: bool = False
-    """Whether the former has already run, beside the search for a violation."""
+    """Whether the search for clauses about data has already run, beside the search for a violation."""
     is_any_optional: bool = False
     """Whether a proof of the fixed `sizes` is a success, so that any number of processes gets only a short attempt."""
     recovery_cpu_seconds: float = math.inf

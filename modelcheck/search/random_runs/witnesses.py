@@ -6,7 +6,7 @@ from the smallest, because nothing else can show that something is never reached
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -17,7 +17,7 @@ from oneleader.modelcheck.evidence.outcome import Outcome, Status, raise_if_inte
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.native.errors import NATIVE_ERRORS
 from oneleader.modelcheck.search.answers import add_liveness_answers, iter_property_results
-from oneleader.modelcheck.search.combine import build_verdict, ends_check
+from oneleader.modelcheck.search.combine import REACHABLE, build_verdict, combine_answers, ends_check
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope, WalkTarget, plan_walks
@@ -48,6 +48,36 @@ def complete_coverage(verdict: Verdict, check: Check, options: Options) -> Verdi
         if not _lacks_runs(verdict, options) or options.run.is_expired:
             break
     return verdict
+
+
+def borrow_coverage(verdict: Verdict, earlier: Sequence[Verdict]) -> Verdict | None:
+    """Complete the coverage of proved sizes with an earlier check that has reached everything.
+
+    That check would excuse any gap, and no bound can make a proof vacuous.
+    """
+    searches, own = verdict.explorations, verdict.coverage
+    if own.complete or verdict.skipped or not all(search.is_safe and search.is_proved for search in searches):
+        return None
+    covered = {point for search in searches if search.outcome for point in search.outcome.covered}
+    names = _list_reachable(verdict) - _list_witnessed(verdict)
+    for other in earlier:
+        if other.coverage.taken == other.coverage.total and names <= _list_witnessed(other):
+            points = (point for number, point in enumerate(verdict.protocol.points) if number not in covered)
+            items = {(point.label, point.span.line) for point in points if not point.unreachable}
+            items |= {(name, 0) for name in names}
+            elsewhere = tuple((item, f"in the check `{other.check}`") for item in sorted(items))
+            coverage = replace(own, complete=True, not_yet=(), elsewhere=elsewhere)
+            answer, reason = combine_answers(list(searches), coverage)
+            return replace(verdict, coverage=coverage, answer=answer, reason=reason)
+    return None
+
+
+def _list_reachable(verdict: Verdict) -> set[str]:
+    return {entry.name for search in verdict.explorations for entry in search.properties if entry.kind == REACHABLE}
+
+
+def _list_witnessed(verdict: Verdict) -> set[str]:
+    return {hit.checked.name for search in verdict.explorations if search.outcome for hit in search.outcome.witnesses}
 
 
 def _lacks_runs(verdict: Verdict, options: Options) -> bool:

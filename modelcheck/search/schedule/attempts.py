@@ -52,8 +52,7 @@ def try_stages(stages: Sequence[Stage], task: Task, options: Options) -> bool:
     start = time.process_time()
     for stage in stages:
         for _, claim in entry.list_open_questions():
-            for evidence in task.agenda.take_news():
-                record.add(evidence)
+            task.agenda.take_proofs()
             if isinstance(stage, SafetyStage) and claim is None and stage.applies(task):
                 _try_once(stage, "", partial(stage.attempt, task), task, options.with_run(run))
             elif (
@@ -90,12 +89,11 @@ def _try_once(
         return
     limited = options.run.within_cpu(stage.cpu_seconds if task.may_restart else math.inf)
     if isinstance(stage, SafetyStage) and not entry.is_proved:
-        outer = limited.is_superseded
-        limited = replace(limited, is_superseded=lambda: agenda.has_news(entry) or (outer is not None and outer()))
+        limited = limited.unless(agenda.proof.watch([task.model]))
     options.run.report(f"checking {claim or 'safety'}")
     subject = ": ".join(filter(None, (describe_sizes(task.model), claim)))
     _attempt(stage.name, subject, lambda own: filter(None, [attempt(own)]), agenda, options, limited)
-    if stage.cpu_seconds < math.inf and limited.is_expired and not options.run.is_expired:
+    if stage.cpu_seconds < math.inf and limited.cpu_seconds_left <= 0 and not options.run.is_expired:
         task.is_slow = True
         agenda.overruns.setdefault((stage, claim), []).append(sum(task.model.sizes))
 

@@ -12,7 +12,7 @@ from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.check import list_timely_properties
 from oneleader.modelcheck.search.combine import build_verdict
 from oneleader.modelcheck.search.options import Options
-from oneleader.modelcheck.search.random_runs.witnesses import complete_coverage
+from oneleader.modelcheck.search.random_runs.witnesses import borrow_coverage, complete_coverage
 from oneleader.modelcheck.search.safety.full_links import account_for_full_links, state_full_links
 from oneleader.modelcheck.search.schedule.evidence import FinishedSearch
 from oneleader.modelcheck.search.schedule.record import Entry
@@ -133,7 +133,8 @@ class Conclusions:
         if not self._request.needs_coverage:
             return verdict
         log = time_stage("coverage", f"check {verdict.check}", options.run)
-        completed = complete_coverage(verdict, self._request.checks[len(self.verdicts)], options)
+        check = self._request.checks[len(self.verdicts)]
+        completed = borrow_coverage(verdict, self.verdicts) or complete_coverage(verdict, check, options)
         if completed is not verdict:
             log(completed.answer.value)
         return completed

@@ -27,7 +27,7 @@ from oneleader.spec.protocol import Property, PropertyKind
 
 
 def _select_all(agenda: Agenda) -> list[Task]:
-    return agenda.tasks
+    return list(dict.fromkeys((*_select_every_small_cluster(agenda), *agenda.tasks)))
 
 
 def _select_until_costly(agenda: Agenda) -> Iterator[Task]:
@@ -60,12 +60,11 @@ def _select_every_small_cluster(agenda: Agenda) -> list[Task]:
     return [task for task in agenda.tasks if task.is_small_cluster and not task.model.for_proofs]
 
 
-def _select_small_with_constants(agenda: Agenda) -> list[Task]:
-    return [task for task in _select_every_small_cluster(agenda) if task.model.given]
-
-
-def _select_small_first(agenda: Agenda) -> list[Task]:
-    return list(dict.fromkeys((*_select_every_small_cluster(agenda), *agenda.tasks)))
+def _select_small_first(agenda: Agenda) -> Iterator[Task]:
+    """Yield the small clusters, and then the others if the safety of those is decided."""
+    yield from (small := _select_every_small_cluster(agenda))
+    if all(task.entry.result is not None for task in small):
+        yield from (task for task in agenda.tasks if task not in small)
 
 
 def _select_examples(agenda: Agenda) -> list[Task]:
@@ -113,6 +112,15 @@ def _has_unfinished_simulation(agenda: Agenda, *, is_small: bool) -> bool:
     return has_deadline and is_needed and _may_test_timers(agenda)
 
 
+def _needs_known_invariants(agenda: Agenda) -> bool:
+    is_refuted = agenda.walks.within is not None or agenda.is_refuted_by_stall
+    return bool(proofs.list_unproved(agenda) or agenda.proof.is_running) and not is_refuted
+
+
+def _describe_start(agenda: Agenda) -> str:
+    return "started" if agenda.proof.is_running else "no free core"
+
+
 def _is_paused(task: Task) -> bool:
     return task.paused is not None and not task.entry.is_proved
 
@@ -121,8 +129,17 @@ def _may_flood(task: Task) -> bool:
     return _is_paused(task) and task.may_flood
 
 
+def _may_flood_briefly(task: Task) -> bool:
+    return _may_flood(task) and not task.agenda.proof.is_searching
+
+
 def _may_flood_large(task: Task) -> bool:
     return _needs_long_search(task) and task.may_flood
+
+
+def _precedes_inference(task: Task) -> bool:
+    """Return whether an exact search is the only alternative to a proof, and may be over sooner."""
+    return _is_paused(task) and not task.may_flood and proofs.is_provable(task) and proofs.may_infer(task.agenda)
 
 
 def _needs_long_search(task: Task) -> bool:
@@ -183,6 +200,18 @@ def _precedes_large_searches(task: Task, _: Property) -> bool:
     return task.entry.is_safe and (task.is_small_cluster or not task.is_costly)
 
 
+def _is_next(task: Task, _: Property) -> bool:
+    """Return whether no safety search has to wait for a liveness search, which therefore needs no CPU budget."""
+    others = (other for other in task.agenda.tasks if not other.model.for_proofs)
+    return (task.entry.is_safe or task.paused is not None) and all(map(_may_assume_safety, others))
+
+
+def _may_assume_safety(task: Task) -> bool:
+    """Return whether safety holds, or another core is proving it. A liveness result then waits for that proof."""
+    is_pending = task.agenda.proof.is_searching and task.paused is not None and proofs.is_provable(task)
+    return task.entry.is_safe or task.entry.is_proved or is_pending
+
+
 def _precedes_safety(task: Task, _: Property) -> bool:
     """Return whether a small liveness search is all that the user has asked for."""
     return not task.entry.is_safe and task.is_small_cluster and _is_paused(task) and task.agenda.asks_only_liveness
@@ -201,24 +230,27 @@ FIRST_SEARCHES = (
 )
 QUICK_STAGES = (
     *FIRST_SEARCHES,
-    LivenessStage("short liveness check", liveness.check_property, _is_quick_and_untimed, cpu_seconds=4),
-    LivenessStage("short liveness check", liveness.check_property, _is_quick_and_timed, cpu_seconds=4),
+    LivenessStage("short liveness check", liveness.check_or_test, _is_quick_and_untimed, cpu_seconds=4),
+    LivenessStage("short liveness check", liveness.check_or_test, _is_quick_and_timed, cpu_seconds=4),
 )
 RECOVERY_PROOF = LivenessStage("recovery proof", liveness.prove_recovery, _is_large_recovery, cpu_seconds=2)
 SAMPLED_RECOVERY = LivenessStage("sampled recovery", liveness.sample_recovery, _may_sample, cpu_seconds=6)
 EARLY_FLOODING = SafetyStage("early flooding", safety.flood, _may_flood, cpu_seconds=4)
-EARLY_LIVENESS = LivenessStage("early liveness", liveness.check_property, _is_early, cpu_seconds=3)
-BRIEF_FLOODING = SafetyStage("brief flooding", safety.flood_briefly, _may_flood, cpu_seconds=10)
+EARLY_LIVENESS = LivenessStage("early liveness", liveness.check_or_test, _is_early, cpu_seconds=3)
+BRIEF_FLOODING = SafetyStage("brief flooding", safety.flood_briefly, _may_flood_briefly, cpu_seconds=10)
 """It has a budget of states too, but their cost differs a hundredfold between specs."""
 SCREENING = SafetyStage("screening of flooded types", safety.screen_flooding, _may_flood_large, cpu_seconds=15)
 FLOODING = SafetyStage("flooding", safety.flood, _may_flood)
 EXACT_SEARCH = SafetyStage("exact search", safety.search_exactly, _is_paused)
+BRIEF_SEARCH = replace(EXACT_SEARCH, name="brief exact search", applies=_precedes_inference, cpu_seconds=4)
 BUDGETED_SEARCH = replace(EXACT_SEARCH, applies=_may_spend_budget)
 """Only this finds the run of 40 steps in `consul_lock_delay`. Without a budget, `COMPLETION` has the same search."""
-LIVENESS = LivenessStage("liveness", liveness.check_property, lambda task, _: task.entry.is_safe)
+LIVENESS = LivenessStage("liveness", liveness.check_or_test, lambda task, _: task.entry.is_safe)
+NEXT_LIVENESS = replace(LIVENESS, applies=_is_next)
 SMALL_LIVENESS = replace(LIVENESS, applies=_precedes_large_searches)
 BUDGETED_LIVENESS = (replace(SMALL_LIVENESS, cpu_seconds=60), replace(EARLY_LIVENESS, applies=_is_early_and_single))
 REQUESTED_LIVENESS = replace(LIVENESS, applies=_precedes_safety, cpu_seconds=60)
+BRIEF_STAGES = (REQUESTED_LIVENESS, NEXT_LIVENESS, BRIEF_FLOODING, BRIEF_SEARCH, WITNESSES)
 LARGE_SAMPLES = tuple(replace(stage, applies=_may_sample_large) for stage in (RECOVERY_PROOF, SAMPLED_RECOVERY))
 
 SMALL_TIMELY_RUNS = SpecStage(
@@ -238,12 +270,24 @@ KNOWN_RUNS = SpecStage(
     _lacks_known_run,
     describe=walks.describe_known_runs,
 )
-KNOWN_INVARIANTS = SpecStage("known invariants", proofs.try_stored_invariants, proofs.has_open_models, cpu_seconds=15)
+START_KNOWN_INVARIANTS = SpecStage(
+    "start of known invariants",
+    proofs.start_known_invariants,
+    proofs.may_try_known_invariants,
+    cpu_seconds=8,
+    describe=_describe_start,
+)
+KNOWN_INVARIANTS = SpecStage("known invariants", proofs.finish_known_invariants, _needs_known_invariants, cpu_seconds=8)
+START_INFERENCE = SpecStage("start of inference", proofs.start_inference, proofs.may_infer, describe=_describe_start)
+EARLY_INFERENCE = replace(START_INFERENCE, applies=lambda agenda: proofs.may_infer(agenda) and proofs.is_hard(agenda))
+INFERENCE = SpecStage("inference", proofs.infer, proofs.may_infer, cpu_seconds=30)
+"""This takes the place of that job if no second core is available."""
 
 # The plans
 
 REFUTATION: Plan = (
     Round(_select_until_costly, QUICK_STAGES),  # These find the shortest run in the smallest cluster.
+    START_KNOWN_INVARIANTS,
     SMALL_TIMELY_RUNS,  # They need no compiler.
     Round(_select_first_costly_cluster, (*QUICK_STAGES, EARLY_FLOODING, EARLY_LIVENESS)),
     WALKS,
@@ -252,6 +296,7 @@ REFUTATION: Plan = (
     SpecStage("shorter run", walks.shorten_run, lambda agenda: agenda.walks.within is not None),
     Round(_select_small_clusters, (*QUICK_STAGES, RECOVERY_PROOF, SAMPLED_RECOVERY), is_parallel=True),
     SpecStage("livelock or deadlock", timely.accept_stall, lambda agenda: agenda.is_refuted_by_stall),
+    KNOWN_INVARIANTS,
     Round(_select_examples, (*FIRST_SEARCHES, BUDGETED_SEARCH)),
 )
 """The cheap search for a violation, which every command runs. It may leave any question open."""
@@ -260,15 +305,12 @@ TIMELY_RUNS: Plan = (SMALL_TIMELY_RUNS, replace(LARGE_TIMELY_RUNS, runs_ahead=Fa
 """The part of `REFUTATION` that can refute a spec whose safety and recovery are proved."""
 
 COMPLETION: Plan = (
+    EARLY_INFERENCE,
+    Round(_select_small_first, (*QUICK_STAGES, *BRIEF_STAGES, *BUDGETED_LIVENESS), is_parallel=True),
+    START_INFERENCE,
+    INFERENCE,
     # The small clusters come first, because the time may be up before the large ones are decided.
-    Round(_select_every_small_cluster, (*QUICK_STAGES, BRIEF_FLOODING, REQUESTED_LIVENESS), is_parallel=True),
-    replace(KNOWN_INVARIANTS, applies=proofs.has_open_small_cluster),
-    Round(_select_every_small_cluster, (*QUICK_STAGES, FLOODING, EXACT_SEARCH), is_parallel=True),
-    # A single liveness search needs only one core, so it shares the next round with brief searches of larger sizes.
-    Round(_select_small_with_constants, (*QUICK_STAGES, *BUDGETED_LIVENESS), is_parallel=True),
-    Round(_select_small_first, (*QUICK_STAGES, BRIEF_FLOODING, *BUDGETED_LIVENESS), is_parallel=True),
-    KNOWN_INVARIANTS,
-    SpecStage("invariant inference", proofs.start_inference, proofs.can_infer),
+    Round(_select_every_small_cluster, (*QUICK_STAGES, FLOODING, EXACT_SEARCH, WITNESSES), is_parallel=True),
     Round(
         _select_all,
         (*FIRST_SEARCHES, *LARGE_SAMPLES, SCREENING, FLOODING, EXACT_SEARCH, WITNESSES, SMALL_LIVENESS),

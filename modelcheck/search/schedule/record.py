@@ -81,6 +81,7 @@ class Record:
 
     def __init__(self, models: Iterable[Model], options: Options, *, asks_liveness: bool = True) -> None:
         self.entries: list[Entry] = []
+        self.proofs: list[SafetyProof] = []
         self._options = options
         for model in models:
             if not any(is_same_model(entry.model, model) for entry in self.entries):
@@ -89,8 +90,14 @@ class Record:
     def get_entry(self, model: Model) -> Entry:
         return next(entry for entry in self.entries if is_same_model(entry.model, model))
 
+    def is_proved(self, model: Model) -> bool:
+        """Return whether a proof covers the safety of a model, which need not have an entry."""
+        return any(answers(proof, Question(model)) for proof in self.proofs)
+
     def add(self, evidence: Evidence) -> None:
         """Give the evidence to every question that it answers."""
+        if isinstance(evidence, SafetyProof):
+            self.proofs.append(evidence)
         for entry in (entry for entry in self.entries if not entry.is_violated):
             match evidence:
                 case FinishedSearch(exploration=exploration):

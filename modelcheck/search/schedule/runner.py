@@ -96,6 +96,7 @@ class Runner:
         for position, row in enumerate(plan):
             if self._conclusions.is_violated:
                 return
+            self.agenda.take_proofs()
             options = _hurry(row, whole) if self.agenda.is_refuted_by_stall else whole
             if isinstance(row, Round):
                 self._run_round(row, plan[position:], options)
@@ -126,6 +127,7 @@ class Runner:
 
     def _keep_progress(self, options: Options) -> None:
         """Take the results of the workers, and store all that is decided, so that a later command continues from it."""
+        self.agenda.take_proofs()
         if self._own_workers is not None and options.run.seconds_left <= 0:
             for result in self._own_workers.collect():
                 self.agenda.record.add(FinishedSearch(result))

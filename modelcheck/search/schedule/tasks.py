@@ -6,19 +6,20 @@ import math
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field
+from functools import cached_property
 
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.budgets import SMALL_SIZE
-from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.search.options import Options
-from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
+from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope, plan_walks
 from oneleader.modelcheck.search.random_runs.walks import WalkViolation
 from oneleader.modelcheck.search.reuse import EarlierRun, is_reusable
 from oneleader.modelcheck.search.safety.exploration import RemarkCallback
 from oneleader.modelcheck.search.safety.flooded_search import FloodMemory
 from oneleader.modelcheck.search.safety.searcher import Searcher, SearchResult
-from oneleader.modelcheck.search.schedule.evidence import Evidence, SafetyProof
+from oneleader.modelcheck.search.schedule.background_proof import BackgroundProof, SafetyProver
+from oneleader.modelcheck.search.schedule.evidence import Evidence
 from oneleader.modelcheck.search.schedule.record import Entry, Record
 from oneleader.modelcheck.search.schedule.resume import ExplorationCheckpoint
 from oneleader.modelcheck.search.verdict import Exploration, Verdict
@@ -28,9 +29,6 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import LIVENESS_KINDS, Check, Property, Protocol
 
 NO_ANSWER = "no answer"
-
-SafetyProver = Callable[[Sequence[Model], RunContext, bool], Iterable[SafetyProof]]
-"""Tries to prove that some models are safe. The flag allows a search for an invariant if no stored one suffices."""
 
 
 def ignore(_: object) -> None:
@@ -48,7 +46,7 @@ class Request:
         walks: How far the random walks may go, or None if there are none.
         timely: The same for the timely runs, which look for stalls.
         is_strict: Whether a stall or a violation beyond the bounds decides the command.
-        prover: What may replace the long safety searches.
+        prover: What may replace the safety searches and the random walks.
         evidence: What the command already knows.
         known_runs: Yields the violations that earlier commands have found, or is None if there are none to consider.
         needs_coverage: Whether a vacuous check ends the work. Flooding and proofs then need further witnesses.
@@ -119,8 +117,7 @@ class Agenda:
         tasks: The work on each entry, in the order in which a round visits them.
         attempts: The names of the stages for the whole spec that have been tried.
         cleanup: Stops the jobs that outlive their stage.
-        has_news: Returns whether such a job has answered the safety question of a model. Any process may ask.
-        take_news: Returns the evidence of that job.
+        proof: The job that may answer safety questions during any stage.
         overruns: The numbers of processes with which a stage has spent its budget on a property. It is then tried
             only with fewer.
     """
@@ -132,8 +129,7 @@ class Agenda:
     walks: WalkFindings = field(default_factory=WalkFindings)
     attempts: set[str] = field(default_factory=set)
     cleanup: ExitStack = field(default_factory=ExitStack)
-    has_news: Callable[[Entry], bool] = lambda _: False
-    take_news: Callable[[], Iterable[Evidence]] = tuple
+    proof: BackgroundProof = field(default_factory=BackgroundProof)
     flooding: FloodMemory = field(default_factory=FloodMemory)
     overruns: dict[tuple[Stage, str], list[int]] = field(default_factory=dict)
 
@@ -152,6 +148,21 @@ class Agenda:
         """Whether a stall decides the answer. Properties that the user has named are searched in any case."""
         has_stall = any(result.is_stall and result.fails_strictly for result in self.walks.timely)
         return has_stall and self.request.is_strict and not self.asks_only_liveness
+
+    @cached_property
+    def walk_models(self) -> list[Model]:
+        """The models of the random walks."""
+        request, scope = self.request, self.request.walks
+        if scope is None or not (checks := scope.checks or request.checks):
+            return []
+        return [target.model for target in plan_walks(request.protocol, checks, scope, request.options)]
+
+    def list_unproved_walks(self) -> list[Model]:
+        return [model for model in self.walk_models if not self.record.is_proved(model)]
+
+    def take_proofs(self) -> None:
+        for evidence in self.proof.take():
+            self.record.add(evidence)
 
     def note_violation(self, found: WalkViolation) -> None:
         """Keep a violation from a walk, in a model of the record if one contains it."""
@@ -222,6 +233,17 @@ class Task:
     def may_restart(self) -> bool:
         """Whether stages have budgets. Starting again would waste a checkpoint, or the work of the slow engine."""
         return self.is_native and is_reusable(self.request.options)
+
+    def is_required(self, claim: Property) -> bool:
+        """Return whether a test of a liveness property is not enough.
+
+        It is for the clusters above the smallest one of three or more, unless the user has selected something.
+        """
+        request = self.request
+        if not request.options.recovery_budget or tuple(request.checks) != request.protocol.checks:
+            return True
+        sizes = (max(entry.model.sizes) for entry in self.agenda.record.entries if claim in entry.claims)
+        return max(self.model.sizes) <= min((size for size in sizes if size >= SMALL_SIZE), default=SMALL_SIZE)
 
     def count_assignments(self) -> int:
         """Return for how many values of the constants the size of this model is checked."""

@@ -8,19 +8,61 @@ from functools import partial
 
 from oneleader.modelcheck.analysis.reductions import PARTIAL_ORDER
 from oneleader.modelcheck.base.budgets import SMALL_SIZE
-from oneleader.modelcheck.evidence.outcome import raise_if_interrupted
-from oneleader.modelcheck.liveness.check import CheckpointSettings, check_liveness
-from oneleader.modelcheck.liveness.results import Reason
+from oneleader.modelcheck.evidence.outcome import Status, raise_if_interrupted
+from oneleader.modelcheck.liveness.check import (
+    CheckpointSettings,
+    check_liveness,
+    has_deadline,
+    is_plain_recovers,
+    is_timely_property,
+)
+from oneleader.modelcheck.liveness.results import LivenessResult, Reason, StaysResult
 from oneleader.modelcheck.liveness.searches.recovers import RecoveryProver, reject_lost_messages, try_proof
 from oneleader.modelcheck.native.compilation.build import UNOPTIMISED
 from oneleader.modelcheck.native.errors import NATIVE_ERRORS
 from oneleader.modelcheck.search.options import EngineKind, Options
 from oneleader.modelcheck.search.random_runs.dead_end_shortening import shorten_dead_end
+from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope, plan_timely_runs
 from oneleader.modelcheck.search.reuse import recall_or_prove
 from oneleader.modelcheck.search.safety.searcher import limit_memory
 from oneleader.modelcheck.search.schedule.evidence import LivenessCheck
 from oneleader.modelcheck.search.schedule.tasks import Task
 from oneleader.spec.protocol import Property
+
+OPTIONAL_TIME_SHARE = 0.5
+
+
+def check_or_test(task: Task, claim: Property, options: Options) -> LivenessCheck:
+    """Call `check_property`. If a test is enough, it replaces a search that exceeds its budget of states.
+
+    It also replaces one that takes half of the remaining time, so that a time limit does not change the answer.
+    """
+    if task.is_required(claim) or not is_timely_property(claim) or has_deadline(claim):
+        return check_property(task, claim, options)
+    run = options.run.within(OPTIONAL_TIME_SHARE * options.run.seconds_left)
+    limited = options.with_run(run).with_limits(max_graph_states=options.recovery_budget)
+    search = check_property(task, claim, limited)
+    stopped = search.result.stopped
+    if stopped not in (Status.DEPTH, Status.MEMORY, Status.TIME) or options.run.is_expired:
+        return search
+    if is_plain_recovers(claim):
+        tested = _sample(task, claim, options, finds_needs=True)
+    else:
+        tested = _test_with_realistic_timing(task, claim, options)
+    if tested is None or tested.stopped is not None:
+        return check_property(task, claim, options)
+    return LivenessCheck(task.model, replace(tested, stopped_later=None if stopped is Status.DEPTH else stopped))
+
+
+def _test_with_realistic_timing(task: Task, claim: Property, options: Options) -> LivenessResult | None:
+    """Return a tested result if the timely runs of this size find nothing. Only a search can classify a finding."""
+    from oneleader.modelcheck.search.random_runs.timely_runs import iter_timely_results  # It is slow to import.
+
+    request, selected = task.request, replace(options, only=frozenset({claim.name}))
+    targets = plan_timely_runs(request.protocol, request.checks, WalkScope((task.model.sizes,)), selected)
+    results = [result for result, _ in iter_timely_results(request.protocol, targets, selected)]
+    has_passed = results and all(result.trace is None and not result.has_runtime_error for result in results)
+    return StaysResult(claim, Reason.TESTED_WITH_TIMING, engine="python") if has_passed else None
 
 
 def check_property(task: Task, claim: Property, options: Options) -> LivenessCheck:
@@ -39,7 +81,7 @@ def check_property(task: Task, claim: Property, options: Options) -> LivenessChe
         may_reduce=_may_reduce(task, options),
         # A test can miss a rare dead end, so a small cluster is searched in full.
         recovery_budget=options.recovery_budget if max(model.sizes) > SMALL_SIZE else 0,
-        may_abstract=options.choice.over_approximates,
+        may_abstract=_may_abstract(task, options),
     )
     if task.request.checks and result.reason in (Reason.PREMISE_NEVER_TRUE, Reason.PREMISE_BEYOND_BOUNDS):
         # Another size or another value of a constant may make it true, so the coverage of the whole check decides.
@@ -56,17 +98,27 @@ def prove_recovery(task: Task, claim: Property, options: Options) -> LivenessChe
 
 def sample_recovery(task: Task, claim: Property, options: Options) -> LivenessCheck | None:
     """Look for a dead end among random states. Finding none is no evidence for a question that a search can decide."""
+    result = _sample(task, claim, options, finds_needs=False)
+    return LivenessCheck(task.model, result) if result is not None and result.is_violated else None
+
+
+def _sample(task: Task, claim: Property, options: Options, *, finds_needs: bool) -> LivenessResult | None:
     from oneleader.modelcheck.liveness.searches.sampled_recovers import sample_recovers  # NumPy is slow to import.
 
     run = options.run.labelled(claim.name).limit_optimization(UNOPTIMISED)  # Optimizing takes longer than the test.
     with suppress(*NATIVE_ERRORS):
-        if (result := sample_recovers(task.model, claim, run, finds_needs=False)) is not None:
+        if (result := sample_recovers(task.model, claim, run, finds_needs=finds_needs)) is not None:
             if (result := reject_lost_messages(result)).is_violated:
-                return LivenessCheck(
-                    task.model, shorten_dead_end(task.model, result, options, task.request.options.run)
-                )
+                return shorten_dead_end(task.model, result, options, task.request.options.run)
             raise_if_interrupted(result.stopped)
+            return result
     return None
+
+
+def _may_abstract(task: Task, options: Options) -> bool:
+    """Return whether a `stays` is first tried with fewer clocks. A report has the exact counts of a small cluster."""
+    is_exact = options.choice.is_repeatable and sum(task.model.sizes) <= SMALL_SIZE and not task.model.given
+    return options.choice.over_approximates and not is_exact
 
 
 def _may_reduce(task: Task, options: Options) -> bool:

@@ -21,7 +21,7 @@ def load_result(task: Task, options: Options) -> FinishedSearch | None:
         return FinishedSearch(task.checkpoint.found)
     if task.request.reuse and is_reusable(options):
         task.earlier_run = EarlierRun(task.model, options)
-        accepts_proof = task.request.prover is not None
+        accepts_proof = task.request.prover is not None or task.entry.is_proved
         found = task.earlier_run.load(accepts_proof=accepts_proof)
         if found is None and task.entry.claims:
             found = task.earlier_run.load_unfinished(accepts_proof=accepts_proof)

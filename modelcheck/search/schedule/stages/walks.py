@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.analysis.reductions import steps_commute
 from oneleader.modelcheck.base.budgets import SMALL_SIZE, UNREDUCED_SHORTENING_FACTOR
+from oneleader.modelcheck.base.run import OutOfTimeError
 from oneleader.modelcheck.evidence.outcome import raise_if_interrupted
 from oneleader.modelcheck.native.states.state_layout import Layout
 from oneleader.modelcheck.search.options import Options
@@ -25,24 +26,32 @@ TIME_SHARE = 0.25
 
 
 def take_walks(agenda: Agenda, options: Options) -> tuple[()]:
-    """Walk within and beyond the bounds, and note what the walks find in `agenda.walks`."""
+    """Walk within and beyond the bounds, unless a proof covers that, and note the findings in `agenda.walks`."""
     request, walks = agenda.request, agenda.walks
     assert request.walks is not None
+    agenda.take_proofs()
+    is_proved = agenda.proof.watch(agenda.list_unproved_walks())
     share = TIME_SHARE if any(entry.is_open for entry in agenda.record.entries) else 1.0
     run = replace(options.run, pending=None).take_share(share).within(options.limits.seconds or None)
     safe = [entry.model for entry in agenda.record.entries if entry.is_safe]
+    safe += filter(agenda.record.is_proved, agenda.walk_models)
     scope = request.walks
     if agenda.is_refuted_by_stall:  # Each further model would keep the user waiting for the compiler.
         scope = replace(scope, sizes=(walks.stalls[-1].trace.model.sizes,))
-    found = find_walk_violation(
-        request.protocol,
-        scope.checks or request.checks,
-        scope,
-        options.with_run(run),
-        safe,
-        walks.failures.append,
-        walks.tested.append,
-    )
+    try:
+        found = find_walk_violation(
+            request.protocol,
+            scope.checks or request.checks,
+            scope,
+            options.with_run(run.unless(is_proved)),
+            safe,
+            walks.failures.append,
+            walks.tested.append,
+        )
+    except OutOfTimeError:
+        if not is_proved():
+            raise
+        found = None
     walks.has_finished = True
     if found is not None:
         agenda.note_violation(found)

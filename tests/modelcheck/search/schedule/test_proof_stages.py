@@ -6,7 +6,6 @@ from unittest.mock import Mock
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError
 from oneleader.modelcheck.decide import checked_models
 from oneleader.modelcheck.decide.checked_models import prove_models
@@ -16,7 +15,7 @@ from oneleader.modelcheck.search.random_runs import witnesses
 from oneleader.modelcheck.search.safety import exploration
 from oneleader.modelcheck.search.schedule.checks import Options, plan_models
 from oneleader.modelcheck.search.schedule.evidence import answers
-from oneleader.modelcheck.search.schedule.stages import proofs, safety
+from oneleader.modelcheck.search.schedule.stages import safety
 from oneleader.spec.protocol import Fault, FaultKind
 from tests.compiler import needs_compiler
 from tests.modelcheck.search.schedule.proofs_support import make_safety_proof
@@ -34,9 +33,7 @@ safety behind: copy <= count
 
 
 @pytest.fixture(autouse=True)
-def _start_the_proof_at_once(monkeypatch):
-    monkeypatch.setattr(budgets, "SEARCH_SECONDS_BEFORE_PROOF", 0.0)
-    monkeypatch.setattr(proofs, "can_fork", lambda _: True)
+def _few_witnesses(monkeypatch):
     monkeypatch.setattr(exploration, "WITNESS_SEARCH_STATES", 5)
     monkeypatch.setattr(witnesses, "plan_walks", lambda *_: [])
 

@@ -184,7 +184,7 @@ def test_stored_invariant_is_proved_again_after_an_edit(size, reused_results):
         verdict, stages = check(
             text, seconds=0, walks=None, prover=lambda *given: prove_models(api.parse(text), *given)
         )
-        return verdict.answer, "proved" in [item.result for item in stages]
+        return verdict.answer, ("known invariants", "proved") in [(item.name, item.result) for item in stages]
 
     assert check_edit("add:", "add if count < 7:") == (Answer.HOLDS, False)
     assert api.prove(api.parse(COUNTERS), sizes=[3], jobs=1)
