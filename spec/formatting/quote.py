@@ -25,6 +25,12 @@ def quote(protocol: ir.Protocol, expression: ir.Expression) -> str:
     return show(expression) if tree is None else _read_span(protocol.source, tree.span)
 
 
+def quote_as_written(protocol: ir.Protocol, expression: ir.Expression) -> str:
+    """Return the source text of any expression that has one, or else the result of `quote`."""
+    tree = _find_syntax(protocol, expression) or _index_syntax(protocol.source)[0].get(expression.span)
+    return quote(protocol, expression) if tree is None else _read_span(protocol.source, tree.span)
+
+
 def is_expansion(protocol: ir.Protocol, expression: ir.Expression) -> bool:
     """Return whether a condition stands for one written comparison or lookup, so that its operands have no text."""
     if not isinstance(expression, ir.Logical | ir.Not | ir.Conditional):

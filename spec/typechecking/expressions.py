@@ -408,7 +408,10 @@ def _check_latest(
         hint = "write the condition out, as in `forall n in node: n.term <= t`"
         raise names.report("E0310", "`latest` needs a `leader` whose token is a `nat` variable", span, "here", hint)
     kind, term = names.term
-    return expand_latest(names.create_local(syntax.Word(f"any_{kind}", span), types.ProcessType(kind)), term, limit)
+    name = f"any_{kind}"
+    while name in context.locals:  # The printed formula would otherwise mean something else.
+        name = f"other_{name}"
+    return expand_latest(names.create_local(syntax.Word(name, span), types.ProcessType(kind)), term, limit)
 
 
 MAX_TIMER_TICKS = 1 << 20

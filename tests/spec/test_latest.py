@@ -6,6 +6,7 @@ from oneleader import api
 from oneleader.modelcheck.source_check.compare import compare_with_text
 from oneleader.spec.analysis.latest import calls_latest
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.formatting.show import show
 
 pytestmark = pytest.mark.slow
 
@@ -26,6 +27,11 @@ def test_latest_compares_a_number_with_every_term(condition, status):
     assert calls_latest(protocol, protocol.properties)
     compare_with_text(protocol)
     assert api.check(protocol).exit_status == status
+
+
+def test_printed_formula_captures_no_variable():
+    (claim,) = api.parse(f"{SPEC}safety claim: forall any_node in node: latest(any_node.term)\n").properties
+    assert show(claim.expression).count("forall any_node") == 1
 
 
 def test_definition_of_the_spec_takes_precedence():

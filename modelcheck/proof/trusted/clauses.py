@@ -8,9 +8,10 @@ from functools import cached_property
 
 from oneleader.spec import syntax
 from oneleader.spec.analysis import exclusion
+from oneleader.spec.analysis.latest import calls_latest
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.formatting.format import format_source
-from oneleader.spec.formatting.quote import quote
+from oneleader.spec.formatting.quote import quote, quote_as_written
 from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
 from oneleader.spec.parsing.parser import parse
@@ -42,7 +43,8 @@ class ClauseDeclaration:
 
 def extract_clause(protocol: Protocol, claim: Property) -> ClauseDeclaration:
     """Return a property as a clause. It keeps its records whole, because a definition does not accept their parts."""
-    written = quote(protocol, claim.expression)
+    # The expansion of `latest` means the same, but would no longer ask for sorted runs.
+    written = (quote_as_written if calls_latest(protocol, claim.expression) else quote)(protocol, claim.expression)
     return ClauseDeclaration(claim.name, claim.description, claim.expression, claim.without, written)
 
 
