@@ -10,10 +10,12 @@ from functools import partial
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.jobs import start_on_free_core
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
+from oneleader.modelcheck.base.store.earlier_runs import may_reuse
 from oneleader.modelcheck.native.errors import NATIVE_ERRORS
 from oneleader.modelcheck.proof.invariants.common.clause_source import FIRST_SIZE
 from oneleader.modelcheck.proof.invariants.common.inferred_clauses import ProposedInvariant
 from oneleader.modelcheck.proof.invariants.data.facts import Facts
+from oneleader.modelcheck.proof.invariants.data.hypotheses import derive_needs
 from oneleader.modelcheck.proof.invariants.data.learner import Learner
 from oneleader.modelcheck.proof.invariants.data.obstacle import describe_obstacle
 from oneleader.modelcheck.proof.invariants.data.order import extract_spec, find_sorting, keep_all_messages
@@ -26,7 +28,9 @@ from oneleader.modelcheck.proof.search.attempts import (
     make_proof,
     make_setting,
 )
-from oneleader.modelcheck.proof.trusted.clauses import append_clauses
+from oneleader.modelcheck.proof.search.own_clauses import add_standard_properties
+from oneleader.modelcheck.proof.search.stored_invariants import load_previous_invariant, save_invariant
+from oneleader.modelcheck.proof.trusted.clauses import append_clauses, format_clauses
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.trusted.result import OpenStep, Proof
@@ -37,12 +41,13 @@ from oneleader.modelcheck.proof.trusted.solving.size_problem import SizeProof, d
 from oneleader.modelcheck.semantics.initial_states import is_size_allowed
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import IN_EVERY_STATE, Protocol
 
 NAME = "the search for an invariant about data"
 SEARCHED_SIZES = (3, 5, 4, 2, 1)
 """In this order. Five processes need the most further clauses, and four then rarely need any."""
 SEED = 0
+DATA_CLAUSES = "clauses about data"
 
 
 def prove_data_properties(attempts: Attempts, emit: Callable[[Proof], None], run: RunContext) -> None:
@@ -50,7 +55,10 @@ def prove_data_properties(attempts: Attempts, emit: Callable[[Proof], None], run
     assumptions = attempts.assumptions
     assumptions = assumptions if assumptions.network.is_growing_set else replace(assumptions, network=WEAKEST_NETWORK)
     try:
-        if (invariant := _find_invariant(attempts, assumptions, emit, run)) is not None:
+        invariant = _recall_invariant(attempts, assumptions, run) or _find_invariant(attempts, assumptions, emit, run)
+        if invariant is not None:
+            if may_reuse(run):
+                save_invariant(attempts.protocol, format_clauses(invariant.declarations), DATA_CLAUSES)
             _prove_sizes(attempts, invariant, assumptions, emit, run)
     except UnprovableError as error:
         run.report(f"{NAME} does not support {error.reason}")
@@ -80,6 +88,23 @@ def _choose_sizes(attempts: Attempts, assumptions: Assumptions) -> list[int]:
         if size in requested or size == FIRST_SIZE or (is_open_ended and size > FIRST_SIZE)
     )
     return list(filter(may_hold, wanted))
+
+
+def _recall_invariant(attempts: Attempts, assumptions: Assumptions, run: RunContext) -> ProposedInvariant | None:
+    """Return the clauses that were found for an earlier version of the file, if they are still inductive."""
+    protocol = attempts.protocol
+    declarations = load_previous_invariant(protocol, DATA_CLAUSES) if attempts.options.reuses_invariant else ()
+    if not declarations or not (sizes := _choose_sizes(attempts, assumptions)):
+        return None
+    run.report("checking whether the clauses about data from the previous proof are inductive")
+    setting = make_setting(append_clauses(protocol, declarations), sizes[0], assumptions)
+    own = (claim.name for claim in setting.protocol.properties if claim.kind in IN_EVERY_STATE)
+    clauses = add_standard_properties(tuple(own), setting)
+    with suppress(OutOfTimeError):
+        needs = derive_needs(setting, sizes, clauses, run.within_cpu(budgets.PREVIOUS_DATA_CLAUSES_SECONDS))
+        return None if needs is None else ProposedInvariant(declarations, clauses, needs)
+    run.check()
+    return None
 
 
 def _find_invariant(

@@ -180,8 +180,8 @@ def _find_implied_properties(attempts: Attempts, run: RunContext) -> set[str]:
     return guess_implied(setting, others, min(attempts.options.seconds, 1.0), run)
 
 
-def _add_standard_properties(clauses: tuple[str, ...], setting: Setting) -> tuple[str, ...]:
-    """Clauses about the latest term imply nothing about the leaders of earlier ones."""
+def add_standard_properties(clauses: tuple[str, ...], setting: Setting) -> tuple[str, ...]:
+    """Add those properties, because clauses about the latest term imply nothing about the leaders of earlier ones."""
     standard = (claim.name for claim in list_standard_claims(setting) if claim.name != MINORITY_CANNOT_ELECT)
     return add_order(dict.fromkeys((*standard, *clauses)), setting)
 
@@ -220,7 +220,7 @@ def _prove_from_clauses(
         # The invariant of a lease may need the standard properties. For any number, Z3 times out instead of saying so.
         clauses += guess_unimplied(make_setting(protocol, FIRST_SIZE, assumptions), clauses, TRIAL_SECONDS, run)
     if has_order_entry(clauses) and not attempts.known:
-        clauses = _add_standard_properties(clauses, make_setting(protocol, FIRST_SIZE, assumptions))
+        clauses = add_standard_properties(clauses, make_setting(protocol, FIRST_SIZE, assumptions))
 
     def solve(known_uses: Mapping[str, Uses] | None = None) -> tuple[SizeProof, ...]:
         solved: dict[int | None, SizeProof] = {}
@@ -331,7 +331,7 @@ def _are_own_clauses_inductive(attempts: Attempts, run: RunContext) -> bool:
     setting = make_setting(protocol, FIRST_SIZE, assumptions)
     if has_order_entry(clauses):  # Z3 takes long over them without hints, and the circuit tells at once.
         return (
-            _derive_needs(replace(attempts, options=trial), _add_standard_properties(clauses, setting), run) is not None
+            _derive_needs(replace(attempts, options=trial), add_standard_properties(clauses, setting), run) is not None
         )
     if _has_quorums_of_messages(attempts):  # Only the proof itself would confirm them.
         return guess_inductive(setting, clauses, trial.seconds / 2, run) is not False

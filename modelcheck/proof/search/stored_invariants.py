@@ -42,15 +42,15 @@ def is_unedited_template(protocol: Protocol) -> bool:
     return protocol.source.text == list_builtin_specs(PROTOCOLS)[protocol.name].read_text(encoding="utf-8")
 
 
-def load_previous_invariant(protocol: Protocol) -> tuple[ClauseDeclaration, ...]:
+def load_previous_invariant(protocol: Protocol, topic: str = "invariant") -> tuple[ClauseDeclaration, ...]:
     """Return the clauses that were saved for an earlier version of a spec, as far as they fit this one."""
-    text = RESULTS.load(_make_key(protocol))
+    text = RESULTS.load(_make_key(protocol, topic))
     return () if text is None else fit_clauses(protocol, text)
 
 
-def save_invariant(protocol: Protocol, text: str) -> None:
+def save_invariant(protocol: Protocol, text: str, topic: str = "invariant") -> None:
     """Save the clauses of a proof for the next version of the spec."""
-    RESULTS.save(_make_key(protocol), text)
+    RESULTS.save(_make_key(protocol, topic), text)
 
 
 @immutable
@@ -81,9 +81,9 @@ def load_hints(protocol: Protocol) -> SolverHints:
     return SolverHints(tuple(clauses), uses, is_for_any_network)
 
 
-def _make_key(protocol: Protocol) -> str:
+def _make_key(protocol: Protocol, topic: str = "invariant") -> str:
     # `report` leaves out the directory. The clauses of another spec with the same names would only be a poor guess.
-    return f"invariant of {protocol.name} in {Path(protocol.source.name).name}"
+    return f"{topic} of {protocol.name} in {Path(protocol.source.name).name}"
 
 
 def _locate(name: str) -> Path:

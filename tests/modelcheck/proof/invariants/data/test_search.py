@@ -2,6 +2,7 @@
 
 import json
 import shutil
+import threading
 from pathlib import Path
 
 import pytest
@@ -10,8 +11,8 @@ from oneleader import __version__, api
 from oneleader.addons.export.instance import InexpressibleError
 from oneleader.addons.export.lean_export import build_unbounded_instance, export_theory
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof import induction
+from oneleader.modelcheck.base.run import RunCancelledError, RunContext
+from oneleader.modelcheck.proof import data_proofs, induction
 from oneleader.modelcheck.proof.data_proofs import prove_data_properties
 from oneleader.modelcheck.proof.explain.write_certificate import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.invariants.data.hypotheses import derive_needs
@@ -20,6 +21,7 @@ from oneleader.modelcheck.proof.invariants.data.messages import DataFlow
 from oneleader.modelcheck.proof.invariants.data.order import find_sorting
 from oneleader.modelcheck.proof.search import own_clauses
 from oneleader.modelcheck.proof.search.attempts import Attempts, ProofOptions, make_setting
+from oneleader.modelcheck.proof.search.stored_invariants import save_invariant
 from oneleader.modelcheck.proof.trusted.accounting import safety
 from oneleader.modelcheck.proof.trusted.clauses import format_clauses
 from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import has_order_entry
@@ -39,16 +41,16 @@ EDITS = [(" and position >= lsn", ""), ("if quorum(holders):", "if peer == self:
 @pytest.fixture(scope="module", autouse=True)
 def _lift_budgets():
     with pytest.MonkeyPatch.context() as patch:
-        for name in ("DATA_SEARCH_SECONDS", "DATA_PROOF_SECONDS", "LAST_COUNTEREXAMPLE_SECONDS"):
-            patch.setattr(budgets, name, 3600.0)
+        for name in ("DATA_SEARCH", "DATA_PROOF", "PREVIOUS_DATA_CLAUSES", "LAST_COUNTEREXAMPLE"):
+            patch.setattr(budgets, f"{name}_SECONDS", 3600.0)
         patch.setattr(own_clauses, "HYPOTHESES_SECONDS", 3600.0)
         yield
 
 
-def search(protocol, sizes):
+def search(protocol, sizes, **options):
     """Return the proofs that the search emits, and its lines of progress."""
     proofs, lines = [], []
-    attempts = Attempts(protocol, ProofOptions(sizes, seconds=600.0), resolve_assumptions(protocol))
+    attempts = Attempts(protocol, ProofOptions(sizes, seconds=600.0, **options), resolve_assumptions(protocol))
     prove_data_properties(attempts, proofs.append, RunContext(jobs=1, report=lines.append))
     return proofs, lines
 
@@ -74,6 +76,16 @@ def test_saved_clauses_are_proved_again_with_derived_hypotheses(proofs):
 def test_broken_election_is_not_proved_with_the_clauses_of_its_fix(proofs, edit):
     protocol = api.parse(f"{ACKED.replace(*edit)}\n{format_clauses(proofs[-1].inferred)}")
     assert not induction.prove(protocol, ProofOptions((3,), search=False, seconds=600.0), RUN).proved
+
+
+def test_edit_starts_from_the_clauses_of_the_last_search(proofs, reused_results, monkeypatch):
+    save_invariant(api.parse(ACKED), format_clauses(proofs[-1].inferred), data_proofs.DATA_CLAUSES)
+    monkeypatch.setattr(data_proofs, "_find_invariant", lambda *_: None)
+    edited = ACKED.replace("action stand:", "action stand if role != leader:")
+    assert search(api.parse(edited), (3,), reuses_invariant=True)[0][-1].proved
+    assert search(api.parse(edited), (3,))[0] == []
+    for edit in EDITS:
+        assert search(api.parse(ACKED.replace(*edit)), (3,), reuses_invariant=True)[0] == []
 
 
 @pytest.fixture(scope="module")
@@ -120,7 +132,8 @@ def test_no_hypotheses_are_derived_for_clauses_that_are_not_inductive():
     assert derive_needs(make_setting(protocol, 3, resolve_assumptions(protocol)), [3], (OWN,), RUN) is None
 
 
-def test_stuck_search_shows_one_state_and_what_is_settled(monkeypatch):
+@pytest.fixture
+def search_without_data(monkeypatch):
     generalize = Learner.generalize
 
     def forget_the_data(self, *arguments):
@@ -128,10 +141,29 @@ def test_stuck_search_shows_one_state_and_what_is_settled(monkeypatch):
         return [item for item in clauses if "lsn" not in repr([part.atom.expression for part in item.conditions])]
 
     monkeypatch.setattr(Learner, "generalize", forget_the_data)
+
+
+def test_stuck_search_shows_one_state_and_what_is_settled(search_without_data):
     (proof,), _ = search(api.parse(ACKED), (3,))
     step = proof.open_step
     assert (step.goal, "one_leader_per_token" in step.settled, proof.proved_sizes) == (OWN, True, frozenset())
     assert 4 <= len(step.lines) <= 10
+
+
+def test_clauses_of_the_user_supply_what_the_search_cannot_find(proofs, search_without_data):
+    own = [clause for clause in proofs[-1].inferred if "lsn" in format_clauses([clause])]
+    proof = search(api.parse(f"{ACKED}\n{format_clauses(own)}"), (3,))[0][-1]
+    assert proof.proved and proof.inferred
+
+
+def test_ctrl_c_ends_the_search():
+    def report(_):
+        cancellation.set()
+
+    cancellation, protocol = threading.Event(), api.parse(ACKED)
+    attempts = Attempts(protocol, ProofOptions((3, 5)), resolve_assumptions(protocol))
+    with pytest.raises(RunCancelledError):
+        prove_data_properties(attempts, pytest.fail, RunContext(jobs=1, report=report, cancellation=cancellation))
 
 
 @pytest.mark.parametrize("edit", EDITS, ids=["stale vote", "no quorum"])
