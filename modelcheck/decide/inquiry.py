@@ -112,8 +112,19 @@ def decide(request: Request, plan: Plan, run: RunContext) -> Inquiry:
     return inquiry
 
 
+def plan_method(attempt: Callable[[RunContext], Iterable[Fact]]) -> Plan:
+    """Return the plan of a command with a single method of its own. It enters each fact as soon as that is yielded."""
+
+    def enter_facts(inquiry: Inquiry, run: RunContext) -> End:
+        for fact in attempt(run):
+            inquiry.ledger.add(fact)
+        return End.DECIDED
+
+    return Plan((Strategy("", enter_facts),))
+
+
 def judge(protocol: Protocol, facts: Iterable[Fact], run: RunContext, required: Grades = ONLY_VIOLATIONS) -> Table:
-    """Return the table of a command that has a single method of its own, and pass its facts on."""
+    """Return the table of facts that were established about another form of the spec, and pass them on."""
     ledger = open_ledger(protocol, run)
     ledger.add(*facts)
     return ledger.tabulate(required)

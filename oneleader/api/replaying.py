@@ -10,8 +10,10 @@ from oneleader.api.errors import InputError, public
 from oneleader.api.results import CHART_COLUMNS, Counterexample, Result
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.base.words import format_heading, format_section, join_words
-from oneleader.modelcheck.decide.inquiry import judge
-from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Refuted, Scope, choose_method
+from oneleader.modelcheck.decide.inquiry import decide, plan_method
+from oneleader.modelcheck.decide.request import Request
+from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Refuted, Scope, Tested, choose_method
+from oneleader.modelcheck.evidence.ledger import Ledger
 from oneleader.modelcheck.evidence.table import Mark
 from oneleader.modelcheck.render.environment import state_model
 from oneleader.modelcheck.render.facts import Summary, format_briefly
@@ -33,11 +35,13 @@ class ReplayResult(Result):
     For a scenario, or a saved run without a violation, it is `"no violation in this run"`, `"violated"` or `"unknown"`.
     """
 
-    def __init__(self, protocol: Protocol, file: Path, outcome: Regression) -> None:
+    def __init__(self, protocol: Protocol, file: Path, ledger: Ledger) -> None:
+        (fact,) = ledger.facts
+        assert isinstance(fact.detail, Regression)
         self._protocol = protocol
         self._file = file
-        self.outcome = outcome
-        self.table = judge(protocol, _state_outcome(outcome), DEFAULT_RUN, {Method.REPLAY: Mark.TESTED})
+        self.outcome = fact.detail
+        self.table = ledger.tabulate({Method.REPLAY: Mark.TESTED})
 
     @property
     def answer(self) -> str:
@@ -108,6 +112,11 @@ def replay_events(protocol: Protocol, trace: str | PathLike[str]) -> ReplayResul
         raise InputError(f"expected a path, not {type(trace).__name__}", "trace")
     file = Path(trace)
     check_source(protocol)
+    plan = plan_method(lambda _: [_state_outcome(_play(protocol, file))])
+    return ReplayResult(protocol, file, decide(Request(protocol), plan, DEFAULT_RUN).ledger)
+
+
+def _play(protocol: Protocol, file: Path) -> Regression:
     try:
         text = read_text(file)
         if is_scenario(text):
@@ -123,19 +132,19 @@ def replay_events(protocol: Protocol, trace: str | PathLike[str]) -> ReplayResul
         raise InputError(f"{file}: {problem.strerror}") from None
     except TextDecodeError as problem:
         raise InputError(str(problem)) from None
-    return ReplayResult(protocol, file, outcome)
+    return outcome
 
 
-def _state_outcome(outcome: Regression) -> list[Fact]:
-    """Return the fact of a replay. A run that passes establishes nothing about any other."""
+def _state_outcome(outcome: Regression) -> Fact:
+    """Return the fact of a replay. A run that passes is only a test."""
     trace, scope = outcome.trace, Scope.of_model(outcome.trace.model)
     match outcome.answer:
         case ReplayAnswer.FAILS | ReplayAnswer.VIOLATED:
             name = "" if trace.violation is None else trace.violation.property
-            return [Refuted(name, scope, choose_method(trace, Method.REPLAY), outcome.reason, trace)]
+            return Refuted(name, scope, choose_method(trace, Method.REPLAY), outcome.reason, trace, detail=outcome)
         case ReplayAnswer.UNKNOWN:
-            return [Open("", scope, Method.REPLAY, outcome.reason)]
+            return Open("", scope, Method.REPLAY, outcome.reason, detail=outcome)
         case ReplayAnswer.PASSES | ReplayAnswer.NO_VIOLATION:
-            return []
+            return Tested("", scope, Method.REPLAY, detail=outcome)
         case _:
             assert_never(outcome.answer)

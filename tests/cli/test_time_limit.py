@@ -32,13 +32,14 @@ from oneleader.report.model import ClaimStatus
 from oneleader.report.verify import parse_report
 from oneleader.sizing.compare import stages as comparison_stages
 from tests.cli.elections import SOUND
-from tests.cli.test_shared_evidence import ONLY_FIXED_SIZES
+from tests.cli.test_shared_evidence import CORRECT, ONLY_FIXED_SIZES
 from tests.compiler import needs_compiler
 from tests.golden import assert_golden
 from tests.modelcheck.search.advice.test_coverage_gaps import CROWD, TRIO
 from tests.modelcheck.search.safety.test_full_links import STANDBY
 from tests.modelcheck.upgrades.test_shared_properties import CLAIM
 from tests.modelcheck.upgrades.test_shared_properties import SPEC as STORING
+from tests.support.budgets import set_budgets
 from tests.support.commands import run_cli
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
@@ -279,6 +280,21 @@ def test_report_that_runs_out_of_time_keeps_the_earlier_proof_and_tests_the_cras
     assert "oneleader report my.elect --out my.html --jobs 1 --total-time inf" in " ".join(result.stdout.split())
     checked = run_cli("report", "--check", "my.html", "--jobs", "1")
     assert checked.returncode == 0, checked.stdout
+
+
+@pytest.mark.usefixtures("overrun", "default_walks", "reused_results")
+def test_four_jobs_agree_with_a_time_limit_reuse_and_random_runs(monkeypatch):
+    """This is the configuration of a user, apart from the numbers."""
+    set_budgets(monkeypatch, timely_steps=4_000, walk_steps=20_000)
+    Path("my.elect").write_text(CORRECT)
+    assert run_cli("check", "my.elect", "--jobs", "2").returncode == 0
+    compared = run_cli("compare", "my.elect", "--nodes", "3,4", "--trials", "5", "--jobs", "2", "--json")
+    sizes = json.loads(compared.stdout)["sizes"]
+    assert (compared.returncode, [size["evidence"] for size in sizes]) == (0, ["proved", "proved"])
+    assert run_cli("report", "my.elect", "-o", "my.html", "--jobs", "2").returncode == 0
+    written = parse_report(Path("my.html").read_text()).report
+    assert (written.standing, bool(written.unfinished)) == (ClaimStatus.PROVED, False)
+    assert run_cli("generate", "my.elect", "--out", "elector").returncode == 0
 
 
 @pytest.mark.parametrize(

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import signal
 import sys
+from collections.abc import Iterator
 from dataclasses import replace
 
 from click.exceptions import Exit
@@ -24,7 +25,8 @@ from oneleader.cli.output.saved_runs import save_run
 from oneleader.cli.shared.nodes_option import resolve_rows
 from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.decide.inquiry import open_ledger
+from oneleader.modelcheck.decide.inquiry import decide, plan_method
+from oneleader.modelcheck.decide.request import Request
 from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Refuted, Scope, state_run
 from oneleader.modelcheck.evidence.table import EXIT_STATUS, Answer, Mark
 from oneleader.modelcheck.proof.bmc.search import BmcStatus, Limits, ReplayMismatchError, search
@@ -68,17 +70,20 @@ def _search_and_report(
     protocol: Protocol, settings: list[tuple[Setting, frozenset[str] | None]], request: BmcOptions, context: RunContext
 ) -> None:
     instances: list[Instance] = []
-    ledger = open_ledger(protocol, context)
-    for number, (setting, only) in enumerate(settings):
-        instance = _search_instance(setting, Limits(request.depth, request.induction, context), only)
-        ledger.add(*_state_result(instance))
-        is_last = bool(ledger.violations) or _was_interrupted(instance)
-        pending = [] if is_last else [replace(later.model, only=names) for later, names in settings[number + 1 :]]
-        instances.append(replace(instance, not_decided=list_undecided(protocol, [*instances, instance], pending)))
-        if not request.as_json:
-            _print_instance(instances[-1], request)
-        if is_last:
-            break
+
+    def search_settings(own: RunContext) -> Iterator[Fact]:
+        for number, (setting, only) in enumerate(settings):
+            instance = _search_instance(setting, Limits(request.depth, request.induction, own), only)
+            yield from _state_result(instance)
+            is_last = instance.status == EXIT_STATUS[Answer.VIOLATED] or _was_interrupted(instance)
+            pending = [] if is_last else [replace(later.model, only=names) for later, names in settings[number + 1 :]]
+            instances.append(replace(instance, not_decided=list_undecided(protocol, [*instances, instance], pending)))
+            if not request.as_json:
+                _print_instance(instances[-1], request)
+            if is_last:
+                break
+
+    ledger = decide(Request(protocol), plan_method(search_settings), context).ledger
     if request.as_json:
         documents = [to_json(instance) for instance in instances]
         with handle_output_errors():

@@ -29,8 +29,10 @@ from oneleader.cli.shared.repetition import iter_option_words
 from oneleader.cli.shared.resume import open_run
 from oneleader.cli.shared.simulation_options import parse_cluster_row, parse_given_values, parse_timer_durations
 from oneleader.given_values import convert_for_nodes, describe_given_values
-from oneleader.modelcheck.decide.inquiry import judge
-from oneleader.modelcheck.evidence.facts import Method, Refuted, Scope
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.decide.inquiry import decide, plan_method
+from oneleader.modelcheck.decide.request import Request
+from oneleader.modelcheck.evidence.facts import Method, Refuted, Scope, Tested
 from oneleader.modelcheck.render.labels import list_property_names
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
 from oneleader.runtime.configuration.durations import DurationError, parse_duration_range
@@ -78,23 +80,28 @@ def run(request: SimulateOptions) -> None:
         old_package = emit(old, PACKAGE, RUNTIME, (rollback, True), request.jobs)
         world = replace(world, before=OldVersion(old.source, old_package.files, request.begin))
     seeds = range(request.seed, request.seed + request.runs)
+    subject = protocol if mixed is None else mixed.protocol
+
+    def simulate(own: RunContext) -> list[Refuted | Tested]:
+        return [_state_result(subject, run_campaign(protocol, files, world, seeds, own, request.on))]
+
     with open_run(request, "simulate", protocol.source.sha256) as context:
         with exit_on_cluster_error(request.on):
-            result = run_campaign(protocol, files, world, seeds, context, request.on)
-        subject = protocol if mixed is None else mixed.protocol
-        table = judge(subject, _state_failure(subject, result), context)
-        _report(protocol, result, mixed, request)
-        raise Exit(table.exit_status)
+            ledger = decide(Request(subject), plan_method(simulate), context).ledger
+        (fact,) = ledger.facts
+        assert isinstance(fact.detail, CampaignResult)
+        _report(protocol, fact.detail, mixed, request)
+        raise Exit(ledger.tabulate().exit_status)
 
 
-def _state_failure(protocol: Protocol, result: CampaignResult) -> list[Refuted]:
-    """Return the fact of a failed run. It has no trace if the node has deviated from the spec."""
+def _state_result(protocol: Protocol, result: CampaignResult) -> Refuted | Tested:
+    """Return the fact of some runs. A failure has no trace if the node has deviated from the spec."""
     if (failure := result.wrong) is None:
-        return []
+        return Tested("", Scope.of_spec(protocol, tuple(result.world.sizes)), Method.SIMULATION, detail=result)
     trace = failure.trace
     name = "" if trace is None or trace.violation is None else trace.violation.property
     scope = Scope.of_spec(protocol, (None,) * len(protocol.kinds)) if trace is None else Scope.of_model(trace.model)
-    return [Refuted(name, scope, Method.SIMULATION, str(failure.run.problem), trace)]
+    return Refuted(name, scope, Method.SIMULATION, str(failure.run.problem), trace, detail=result)
 
 
 def _report(protocol: Protocol, result: CampaignResult, mixed: MixedCluster | None, request: SimulateOptions) -> None:
