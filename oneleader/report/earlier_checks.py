@@ -1,7 +1,7 @@
 """Take from an earlier `check` those results that a reader of the report gets too, although a reader has no cache.
 
-If safety is proved, a report shows no statistics of the model, and it searches a liveness property in the same way as
-`check`. A result without conditions then has the same effect on the report, whoever has computed it.
+If the safety of a large model is proved, a report shows no statistics of it, and searches a liveness property in the
+same way as `check`. A result without conditions then has the same effect on the report, whoever has computed it.
 """
 
 from __future__ import annotations
@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from oneleader.modelcheck.base.budgets import WITNESS_SEARCH_STATES
 from oneleader.modelcheck.base.store.earlier_runs import may_reuse
 from oneleader.modelcheck.evidence.facts import Proved
 from oneleader.modelcheck.evidence.scopes import proves_model
@@ -18,6 +19,7 @@ from oneleader.modelcheck.search.options import Options, build_default_options
 from oneleader.modelcheck.search.questions import plan_models
 from oneleader.modelcheck.search.reuse import EarlierRun
 from oneleader.modelcheck.search.schedule.evidence import LivenessCheck
+from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.report.evidence import SOMEBODY_LEADS, add_leader_witness, remove_witness_from_model
 from oneleader.spec.protocol import Check, Protocol
 
@@ -37,8 +39,14 @@ def iter_earlier_results(
             only = None if model.only is None else model.only - {SOMEBODY_LEADS}
             earlier = EarlierRun(replace(remove_witness_from_model(model), only=only), default)
             search = earlier.load(accepts_proof=True) or earlier.load_unfinished(accepts_proof=True)
-            if search is not None and search.is_proved:
+            if search is not None and _has_many_states(search):
                 yield from (LivenessCheck(model, result) for result in search.liveness if _is_plain_pass(result))
+
+
+def _has_many_states(search: Exploration) -> bool:
+    """Return whether the report's brief search for witnesses will not finish. It would otherwise show statistics."""
+    unreduced_states = 0 if search.outcome is None else search.outcome.reduced_after or 0
+    return search.is_proved or unreduced_states >= WITNESS_SEARCH_STATES
 
 
 def _is_plain_pass(result: LivenessResult) -> bool:

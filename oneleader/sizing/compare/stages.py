@@ -222,7 +222,7 @@ def search_for_proof(record: Record, run: RunContext) -> str:
     is_refuted = bool(list_refuted(record.smallest.best_check)) or record.smallest.refuting_run is not None
     run.report("proving safety and fault tolerance")
     is_likely = record.is_promising or all(map(record.is_proved, record.cells.values()))
-    if not record.is_proved(record.smallest):  # It may well fail, and the searches then need their time.
+    if not (record.smallest.stored or record.is_proved(record.smallest)):  # The searches may yet find a bug.
         run = run.take_share(UNTRIED_PROOF_SHARE)
     record.prover.search(run.quiet(), may_infer=bool(record.request.prove) or (is_likely and not is_refuted))
     record.is_out_of_time |= run.is_expired

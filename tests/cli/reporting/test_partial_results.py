@@ -2,17 +2,22 @@
 
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
+from oneleader import api
 from oneleader.modelcheck.proof import prove
 from oneleader.modelcheck.search.options import CHECK_ENGINE
+from oneleader.modelcheck.search.safety import exploration
+from oneleader.modelcheck.search.schedule.stages import liveness
 from oneleader.report import checker
 from oneleader.report.model import ClaimStatus
 from oneleader.report.verify import parse_report
 from tests.compiler import needs_compiler
 from tests.golden import assert_golden
 from tests.paths import ROOT
+from tests.support.budgets import set_budgets
 from tests.support.commands import run_cli
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
@@ -84,6 +89,20 @@ def test_ctrl_c_prints_the_results_and_keeps_the_old_report(monkeypatch):
     result = write_report()
     assert (result.returncode, Path("out.html").read_text()) == (130, earlier)
     assert_golden(ROOT / "tests/cli/golden/report_interrupted.txt", result.stderr)
+
+
+@pytest.mark.usefixtures("reused_results", "default_walks")
+def test_report_takes_the_liveness_of_a_proved_size_from_check_and_a_reader_searches_it(monkeypatch):
+    for module in ("api.checking", "modelcheck.search.options"):
+        monkeypatch.setattr(f"oneleader.{module}.CHECK_ENGINE", replace(CHECK_ENGINE, reduced_after=5))
+    monkeypatch.setattr(exploration, "WITNESS_SEARCH_STATES", 5)
+    set_budgets(monkeypatch, walk_steps=1_000, timely_steps=500)
+    text = SPEC + "leads_to follows: (exists n in node: n.copy > 0) ~> (exists n in node: n.count > 0)\n"
+    protocol = api.parse(text, "spec.elect")
+    assert api.prove(protocol, jobs=1) and api.check(protocol, jobs=1).table.proved_sizes
+    monkeypatch.setattr(liveness, "check_liveness", searched := Mock(wraps=liveness.check_liveness))
+    assert (write_report(text=text).returncode, searched.call_count) == (0, 0)
+    assert (run_cli("report", "--check", "out.html", "--jobs", "1").returncode, searched.called) == (0, True)
 
 
 def test_report_with_a_sampled_dead_end_verifies(monkeypatch, default_walks):
