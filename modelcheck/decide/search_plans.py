@@ -68,7 +68,6 @@ def _search(
         inquiry.verdicts += map(publish, sampled)
         return Reason.INCONCLUSIVE
     proofs = [SafetyProof(inquiry.ledger.protocol, tuple(request.proofs))] if request.proofs else []
-    prover = _choose_prover(request, run) if is_whole else None
     runner = Runner(
         tasks.Request(
             request.protocol,
@@ -80,9 +79,10 @@ def _search(
             walks=request.walks,
             timely=request.timely,
             is_strict=request.is_strict,
-            prover=prover,
+            prover=_choose_prover(request, run) if is_whole else None,
             evidence=(*proofs, *request.evidence),
-            known_runs=_find_known_runs(request, run, has_prover=prover is not None) if is_whole else None,
+            known_runs=_find_known_runs(request, run) if is_whole else None,
+            has_known_runs=partial(may_have_runs, request.protocol, run),
             needs_coverage=needs_coverage,
             on_remark=listener.on_remark,
             on_size=listener.on_size,
@@ -115,12 +115,12 @@ def _explain_dead_end(exploration: Exploration) -> Exploration:
     return replace(exploration, trace=trace)
 
 
-def _find_known_runs(request: Request, run: RunContext, *, has_prover: bool) -> Callable[[], Iterable[Trace]] | None:
-    """Return the source of the stored violations and the prover's, unless the request is confined to its bounds."""
+def _find_known_runs(request: Request, run: RunContext) -> Callable[[], Iterable[Trace]] | None:
+    """Return the source of the stored violations, unless the request is confined to its bounds."""
     spec, scope, options = request.protocol, request.walks, request.options
     if not request.is_strict or scope is None or not scope.raises_bounds or options.limits.max_depth is not None:
         return None
-    if not has_own_assumptions(spec, options) or not (has_prover or may_have_runs(spec, run)):
+    if not has_own_assumptions(spec, options):
         return None
     wanted = RunFilter(
         sizes=scope.sizes or None,

@@ -103,8 +103,8 @@ def _plan_attempts(verdict: Verdict, check: Check, options: Options) -> Iterator
         yield index, partial(_walk, target)
     for index, target in targets:
         yield index, partial(_walk, replace(target, steps=options.run.budgets.witness_walk_steps // len(targets)))
-    for index, model in models.items():
-        if model.given and verdict.explorations[index].is_proved:  # Its search had only a share of the budget.
+    for index in models:
+        if verdict.explorations[index].is_proved:  # Its search may have had only a share of the budget.
             yield index, _search_briefly
     if not options.given:  # Chosen constants may rule out a part of the spec.
         yield from ((index, _search_exactly) for index in sorted(models, key=lambda index: sum(models[index].sizes)))

@@ -50,10 +50,17 @@ def _select_first_costly_cluster(agenda: Agenda) -> Iterator[Task]:
             return
 
 
-def _select_small_clusters(agenda: Agenda) -> list[Task]:
+def _select_cheap_clusters(agenda: Agenda) -> list[Task]:
+    """Return the small clusters. Once the first is decided, add those that a proof has spared their safety search."""
     examples = _select_examples(agenda)
-    tasks = (task for task in agenda.tasks if task.is_small_cluster and not task.model.for_proofs)
-    return [task for task in tasks if task in examples or max(task.model.sizes) < SMALL_SIZE]
+    small = _select_every_small_cluster(agenda)
+    small = [task for task in small if task in examples or max(task.model.sizes) < SMALL_SIZE]
+    is_open = agenda.walks.stalls or any(task.is_costly and task.entry.is_open for task in small)
+    return small if is_open else [*small, *filter(_is_spared_its_search, examples)]
+
+
+def _is_spared_its_search(task: Task) -> bool:
+    return task.entry.is_proved and not task.is_small_cluster and task.request.prover is not None
 
 
 def _select_every_small_cluster(agenda: Agenda) -> list[Task]:
@@ -91,7 +98,8 @@ def _may_walk(agenda: Agenda) -> bool:
 def _lacks_known_run(agenda: Agenda) -> bool:
     """Return whether an earlier command may have found a violation that the tests of this one have missed."""
     walks = agenda.walks
-    return agenda.request.known_runs is not None and walks.within is None and walks.beyond is None
+    is_wanted = agenda.request.known_runs is not None and walks.within is None and walks.beyond is None
+    return is_wanted and agenda.request.has_known_runs()
 
 
 def _has_unfinished_walks(agenda: Agenda) -> bool:
@@ -247,6 +255,7 @@ BUDGETED_SEARCH = replace(EXACT_SEARCH, applies=_may_spend_budget)
 """Only this finds the run of 40 steps in `consul_lock_delay`. Without a budget, `COMPLETION` has the same search."""
 LIVENESS = LivenessStage("liveness", liveness.check_or_test, lambda task, _: task.entry.is_safe)
 NEXT_LIVENESS = replace(LIVENESS, applies=_is_next)
+PROVED_LIVENESS = replace(LIVENESS, applies=lambda task, claim: _is_spared_its_search(task) and _is_ready(task, claim))
 SMALL_LIVENESS = replace(LIVENESS, applies=_precedes_large_searches)
 BUDGETED_LIVENESS = (replace(SMALL_LIVENESS, cpu_seconds=60), replace(EARLY_LIVENESS, applies=_is_early_and_single))
 REQUESTED_LIVENESS = replace(LIVENESS, applies=_precedes_safety, cpu_seconds=60)
@@ -294,7 +303,7 @@ REFUTATION: Plan = (
     LARGE_TIMELY_RUNS,
     KNOWN_RUNS,
     SpecStage("shorter run", walks.shorten_run, lambda agenda: agenda.walks.within is not None),
-    Round(_select_small_clusters, (*QUICK_STAGES, RECOVERY_PROOF, SAMPLED_RECOVERY), is_parallel=True),
+    Round(_select_cheap_clusters, (*QUICK_STAGES, PROVED_LIVENESS, RECOVERY_PROOF, SAMPLED_RECOVERY), is_parallel=True),
     SpecStage("livelock or deadlock", timely.accept_stall, lambda agenda: agenda.is_refuted_by_stall),
     KNOWN_INVARIANTS,
     Round(_select_examples, (*FIRST_SEARCHES, BUDGETED_SEARCH)),

@@ -48,7 +48,8 @@ class Request:
         is_strict: Whether a stall or a violation beyond the bounds decides the command.
         prover: What may replace the safety searches and the random walks.
         evidence: What the command already knows.
-        known_runs: Yields the violations that earlier commands have found, or is None if there are none to consider.
+        known_runs: Yields the violations that earlier commands have found, or is None if they do not count.
+        has_known_runs: Returns whether there may be any by now. The prover can add one at any time.
         needs_coverage: Whether a vacuous check ends the work. Flooding and proofs then need further witnesses.
         on_size: Receives the results of one size and its bounds, once they hold or only await liveness checks.
         on_beyond: Receives a violation beyond the bounds at once, unless the request is strict.
@@ -69,6 +70,7 @@ class Request:
     prover: SafetyProver | None = None
     evidence: Sequence[Evidence] = ()
     known_runs: Callable[[], Iterable[Trace]] | None = None
+    has_known_runs: Callable[[], bool] = lambda: True
     needs_coverage: bool = False
     on_remark: RemarkCallback = ignore
     on_size: Callable[[Sequence[Exploration]], None] = ignore

@@ -27,6 +27,8 @@ from oneleader.modelcheck.search.schedule.evidence import FinishedSearch, Partia
 from oneleader.modelcheck.search.schedule.tasks import Task
 from oneleader.modelcheck.source_check.pending import wait_for_checks
 
+BRIEF_WITNESS_DIVISOR = 20
+
 
 def search_small(task: Task, options: Options) -> FinishedSearch | PartialSearch:
     """Search up to the number of states at which a reduced search would take over."""
@@ -97,9 +99,10 @@ def find_witnesses(task: Task, options: Options) -> FinishedSearch:
     """Search a model whose safety is proved only for its witnesses and its coverage."""
     assert task.entry.is_proved
     unstarted = report_bad_initial_state(task.model)
-    return FinishedSearch(
-        unstarted or search_witnesses(task.model, options, task.request.on_remark, task.count_assignments())
-    )
+    # A small cluster usually has all witnesses. If it lacks one, the coverage repeats this search in full.
+    has_smaller = task.request.prover is not None and not task.is_small_cluster and task.agenda.tasks[0].entry.is_safe
+    parts = task.count_assignments() * (BRIEF_WITNESS_DIVISOR if has_smaller else 1)
+    return FinishedSearch(unstarted or search_witnesses(task.model, options, task.request.on_remark, parts))
 
 
 def _may_flood(searcher: Searcher, options: Options) -> bool:
