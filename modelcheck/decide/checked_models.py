@@ -41,7 +41,8 @@ def prove_models(protocol: Protocol, models: Sequence[Model], run: RunContext, m
             sizes = _choose_sizes(protocol, provable, may_search=may_search)
             proofs += prove_safety(protocol, sizes, PROOF_BESIDE_SEARCH_SECONDS, run, may_search).ledger.proofs
     is_useful = any(proves_model(protocol, proofs, model) for model in provable)
-    return [SafetyProof(protocol, tuple(proofs))] if is_useful else []
+    # A process that receives the details would have to import the prover.
+    return [SafetyProof(protocol, tuple(replace(fact, detail=None) for fact in proofs))] if is_useful else []
 
 
 def _choose_sizes(protocol: Protocol, models: Sequence[Model], *, may_search: bool) -> list[int | None]:

@@ -220,7 +220,7 @@ def _enter_verdicts(inquiry: Inquiry, _: End | Reason) -> None:
     with suppress(KeyboardInterrupt):  # Ctrl-C must not discard the verdict.
         if agenda is not None and agenda.request.prover is not None and not deeper:
             proofs = (fact for proof in agenda.record.proofs for fact in proof.facts)
-            inquiry.ledger.add(*state_proofs(proofs, inquiry.verdicts))
+            inquiry.ledger.add_stored(*state_proofs(proofs, inquiry.verdicts))
         inquiry.ledger.add(*state_verdicts([*inquiry.verdicts, *deeper], () if agenda is None else agenda.walks.tested))
 
 

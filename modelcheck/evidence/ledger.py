@@ -35,6 +35,10 @@ class Ledger:
         is_trusted = not self.contradictions
         self._keep([fact for fact in new if is_trusted or not isinstance(fact, Proved)])
 
+    def add_stored(self, *facts: Fact) -> None:
+        """Add facts that another ledger has already passed on."""
+        self._facts += facts
+
     @property
     def facts(self) -> list[Fact]:
         """The facts in their order. If one proof is contradicted, the prover has a bug, so all are left out."""
