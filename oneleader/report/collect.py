@@ -114,6 +114,7 @@ def collect_inputs(
     memory_bytes = 0 if is_unlimited and scope.is_strict() else scope.get_memory_bytes()
     checker = Checker(protocol, run, scope, on_result, memory_bytes, limit, pace)
     first, *others = checks = scope.list_checks(protocol)
+    wants_later_checks = is_unlimited or not is_brief
     if not (scope.proves_first() and may_replace_searches(protocol)):
         checker.run_checks([first])
     finding: ProverViolation | Verdict | None = violation
@@ -121,11 +122,17 @@ def collect_inputs(
         finding = checker.seek_violation()
     violation = finding if isinstance(finding, ProverViolation) else None
     runless = [finding] if isinstance(finding, Verdict) else []
+    # If no proof can replace them, the later checks run while another core works on the proof.
+    is_independent = scope.proves_first() and not may_replace_searches(protocol)
+    if is_independent and wants_later_checks and finding is None and not checker.is_violated:
+        checker.run_checks(others)
     is_unsafe = _is_unsafe_run(violation) or _has_safety_violation([*checker.verdicts, *runless])
     result = violation if is_unsafe else certify(protocol, run)
     limit.grant_reserve()
     certified = result if isinstance(result, CertificateArchive) else None
     violation = result if isinstance(result, ProverViolation) else violation
+    if is_independent and violation is not None:
+        del checker.verdicts[1:]  # A reader starts with that run, and so leaves out the later checks.
     proved = () if certified is None else state_certificate(certified.claimed, certified.whole)
     proofs = [fact for fact in proved if isinstance(fact, Proved)]
     recovery = () if certified is None else certified.claimed.manifest.recovery
@@ -142,8 +149,8 @@ def collect_inputs(
     for warning in warn_of_timely_findings(timely):
         on_result(warning)
     checker.verdicts += runless
-    if scope.runs_later_checks(
-        violation is None and not checker.is_violated and (is_unlimited or not is_brief),
+    if not is_independent and scope.runs_later_checks(
+        violation is None and not checker.is_violated and wants_later_checks,
         is_proved=bool(proofs),
         has_counterexample=violation is not None or is_unsafe,
     ):

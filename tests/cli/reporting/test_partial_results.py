@@ -11,7 +11,7 @@ from oneleader.modelcheck.proof import prove
 from oneleader.modelcheck.search.options import CHECK_ENGINE
 from oneleader.modelcheck.search.safety import exploration
 from oneleader.modelcheck.search.schedule.stages import liveness
-from oneleader.report import checker
+from oneleader.report import certificates, checker
 from oneleader.report.model import ClaimStatus
 from oneleader.report.verify import parse_report
 from tests.compiler import needs_compiler
@@ -103,6 +103,17 @@ def test_report_takes_the_liveness_of_a_proved_size_from_check_and_a_reader_sear
     monkeypatch.setattr(liveness, "check_liveness", searched := Mock(wraps=liveness.check_liveness))
     assert (write_report(text=text).returncode, searched.call_count) == (0, 0)
     assert (run_cli("report", "--check", "out.html", "--jobs", "1").returncode, searched.called) == (0, True)
+
+
+def test_checks_of_a_timed_spec_do_not_wait_for_its_proof(monkeypatch):
+    checked = Mock(wraps=checker.plan_repeatable_check)
+    finished = []
+    monkeypatch.setattr(checker, "plan_repeatable_check", checked)
+    monkeypatch.setattr(certificates, "build_certificate", lambda *_: finished.append(checked.call_count))
+    text = SPEC.replace("network: reliable\n", "    timer idle: 1 s\ntimed: tick 1 s\non start: reset idle\n")
+    text += "on timeout idle: reset idle\ncheck pair: 2 nodes, count <= 1\n"
+    assert (write_report(text=text).returncode, finished) == (0, [2])
+    assert run_cli("report", "--check", "out.html").returncode == 0
 
 
 def test_report_with_a_sampled_dead_end_verifies(monkeypatch, default_walks):
