@@ -22,7 +22,7 @@ from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN
-from oneleader.report.proofs import build_proof_sections, list_proved_properties
+from oneleader.report.proofs import build_proof_sections, state_certificate
 from oneleader.sizing.compare.proofs import find_violation
 from tests.modelcheck.proof.controls_support import assert_refuted, prove_as_written
 from tests.modelcheck.proof.invariants.ic3.specs_support import CERTIFICATE, OWN, load_commits
@@ -191,7 +191,8 @@ def test_inner_certificate_must_be_about_the_same_spec(certificate, is_missing):
 
 def test_report_states_both_claims_and_only_counts_the_learned_clauses(certificate):
     claimed, whole = read_manifest(certificate), api.load(certificate / "proof.elect")
-    claims = list_proved_properties(claimed, whole)
-    assert [(claim.sizes, OWN in claim.properties) for claim in claims] == [(((3,),), True), (((None,),), False)]
+    facts = state_certificate(claimed, whole)
+    sizes = {name: [fact.scope.sizes for fact in facts if fact.name == name] for name in (OWN, ONE_LEADER_PER_TOKEN)}
+    assert sizes == {OWN: [(3,)], ONE_LEADER_PER_TOKEN: [(3,), (None,)]}
     (section,) = build_proof_sections(claimed, whole)
     assert [clause.formula for clause in section.clauses if clause.name.startswith("learned")] == [""]
