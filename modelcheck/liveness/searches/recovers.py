@@ -145,7 +145,8 @@ def check_recovers(
     abandoned: list[RecoversResult] = []
     outcome = _search_with_more_room(task, abandoned.append)
     if abandoned and not outcome.holds and outcome.stopped is None:  # Only whole graphs explain such a result.
-        outcome = _search_with_more_room(task, None)
+        whole = _search_with_more_room(task, None)
+        outcome = replace(outcome, is_partial=True) if outcome.is_violated and not whole.is_violated else whole
     return task.finish(outcome)
 
 

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import pytest
 
+from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.models.phases import Phase
 from oneleader.modelcheck.liveness.models.survivors import list_crash_groups, list_quorum_complements
+from oneleader.modelcheck.liveness.searches import recovers
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Result
@@ -206,3 +208,23 @@ def test_engines_agree_on_raft() -> None:
         native, plain = (recovered(of, "a_leader_emerges", native=one) for one in (True, False))
         assert native.holds and plain.holds
         assert native.start_states < plain.start_states, "one counts up to symmetry"
+
+
+@needs_compiler
+def test_dead_end_of_a_partial_graph_is_kept_if_the_whole_one_is_too_large(monkeypatch: pytest.MonkeyPatch) -> None:
+    text = """protocol lamps
+process node:
+    count: nat = 0
+    is_broken: bool = false
+    is_lit: bool = false
+network: reliable
+action add: count := count + 1
+action fail if count > 1: is_broken := true
+action light if not is_broken and count > 0: is_lit := true
+recovers shines with a quorum: exists n in node: n.is_lit
+"""
+    monkeypatch.setattr(recovers, "FIRST_STAGE_STATES", 500)
+    of = model(text, "3 nodes, count <= 12")
+    found = recovers.check_recovers(of, claim_of(of, "shines"), Limits(max_graph_states=6_000))
+    assert (found.is_violated, found.is_partial) == (True, True)
+    assert confirm_violation(found.trace, claim_of(of, "shines")).property == "shines"
