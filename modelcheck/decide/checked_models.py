@@ -24,14 +24,14 @@ from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.modelcheck.search.schedule.evidence import SafetyProof
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.source_check.result import SourceMismatchError
+from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.protocol import Protocol
 
 
-def prove_models(protocol: Protocol, models: Sequence[Model], run: RunContext, may_search: bool) -> list[SafetyProof]:
-    """Return what is proved now or was proved before, as a `SafetyProver`. Raises like `run.check`.
-
-    A violation may be beyond the bounds, so it is only stored. The plan takes it from there after the searches.
-    """
+def prove_models(
+    protocol: Protocol, models: Sequence[Model], run: RunContext, may_search: bool
+) -> list[SafetyProof | Trace]:
+    """Return what is proved now or was proved before, or a violation, as a `SafetyProver`. Raises like `run.check`."""
     provable = [model for model in models if max(model.sizes) <= MAX_SIZE and _could_be_proved(protocol, model)]
     if not provable:
         return []
@@ -39,7 +39,10 @@ def prove_models(protocol: Protocol, models: Sequence[Model], run: RunContext, m
     if not all(proves_model(protocol, proofs, model) for model in provable):
         with suppress(UnprovableError, MissingSolverError, SourceMismatchError):  # A search needs nothing of them.
             sizes = _choose_sizes(protocol, provable, may_search=may_search)
-            proofs += prove_safety(protocol, sizes, PROOF_BESIDE_SEARCH_SECONDS, run, may_search).ledger.proofs
+            ledger = prove_safety(protocol, sizes, PROOF_BESIDE_SEARCH_SECONDS, run, may_search).ledger
+            if (trace := next((fact.run for fact in ledger.violations if fact.run is not None), None)) is not None:
+                return [trace]
+            proofs += ledger.proofs
     is_useful = any(proves_model(protocol, proofs, model) for model in provable)
     # A process that receives the details would have to import the prover.
     return [SafetyProof(protocol, tuple(replace(fact, detail=None) for fact in proofs))] if is_useful else []

@@ -28,7 +28,6 @@ from oneleader.modelcheck.search.random_runs.sampling_turns import sample_in_tur
 from oneleader.modelcheck.search.random_runs.walks import WalkViolation, find_walk_violation
 from oneleader.modelcheck.search.schedule import plan as schedules
 from oneleader.modelcheck.search.schedule import tasks
-from oneleader.modelcheck.search.schedule.background_proof import SafetyProver
 from oneleader.modelcheck.search.schedule.evidence import SafetyProof
 from oneleader.modelcheck.search.schedule.runner import Runner
 from oneleader.modelcheck.search.verdict import Exploration, Verdict
@@ -130,10 +129,10 @@ def _find_known_runs(request: Request, run: RunContext) -> Callable[[], Iterable
     return partial(iter_runs, spec, run, wanted)
 
 
-def _choose_prover(request: Request, run: RunContext) -> SafetyProver | None:
+def _choose_prover(request: Request, run: RunContext) -> tasks.SafetyProver | None:
     """Allow a proof only for the spec's own checks with the default method. Limits do not change the question."""
 
-    def prove(models: Sequence[Model], own: RunContext, may_search: bool) -> list[SafetyProof]:
+    def prove(models: Sequence[Model], own: RunContext, may_search: bool) -> list[SafetyProof | Trace]:
         from oneleader.modelcheck.decide.checked_models import prove_models  # The prover is slow to import.
 
         return prove_models(request.protocol, models, own, may_search)

@@ -53,6 +53,8 @@ def try_stages(stages: Sequence[Stage], task: Task, options: Options) -> bool:
     for stage in stages:
         for _, claim in entry.list_open_questions():
             task.agenda.take_proofs()
+            if task.agenda.proof.is_refuted():
+                return False
             if isinstance(stage, SafetyStage) and claim is None and stage.applies(task):
                 _try_once(stage, "", partial(stage.attempt, task), task, options.with_run(run))
             elif (
@@ -90,6 +92,10 @@ def _try_once(
     limited = options.run.within_cpu(stage.cpu_seconds if task.may_restart else math.inf)
     if isinstance(stage, SafetyStage) and not entry.is_proved:
         limited = limited.unless(agenda.proof.watch([task.model]))
+    elif agenda.proof.is_searching:
+        limited = limited.unless(agenda.proof.is_refuted)
+        if not (entry.is_safe or entry.is_proved or task.is_small_cluster):  # Its safety search is then more urgent.
+            limited = limited.unless(agenda.proof.watch_failure(task.model))
     options.run.report(f"checking {claim or 'safety'}")
     subject = ": ".join(filter(None, (describe_sizes(task.model), claim)))
     _attempt(stage.name, subject, lambda own: filter(None, [attempt(own)]), agenda, options, limited)

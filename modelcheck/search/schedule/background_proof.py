@@ -5,24 +5,32 @@ from __future__ import annotations
 import mmap
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import ExitStack
+from enum import IntEnum
 
 from oneleader.modelcheck.base.jobs import Job, start_job, start_on_free_core
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.search.questions import Question
+from oneleader.modelcheck.search.random_runs.walks import WalkViolation
 from oneleader.modelcheck.search.schedule.evidence import SafetyProof, answers, is_same_model
 from oneleader.modelcheck.semantics.model import Model
 
-type SafetyProver = Callable[[Sequence[Model], RunContext, bool], Iterable[SafetyProof]]
-"""Tries to prove that some models are safe. The flag allows a search for an invariant if no stored one suffices."""
+type ProverNews = SafetyProof | WalkViolation
+
+
+class _Flag(IntEnum):
+    """The positions of the flags that follow those of the models."""
+
+    IS_REFUTED = -2
+    HAS_ENDED = -1
 
 
 class BackgroundProof:
     """The latest such job of a request. Any process that is forked after its start may ask for its results."""
 
     def __init__(self) -> None:
-        self._job: Job[SafetyProof] | None = None
+        self._job: Job[ProverNews] | None = None
         self._models: Sequence[Model] = ()
-        self._flags: mmap.mmap | None = None
+        self._flags: mmap.mmap | bytes = bytes(len(_Flag))
         self.has_searched = False
 
     @property
@@ -38,16 +46,26 @@ class BackgroundProof:
         return self.has_searched and self.is_running
 
     def start(
-        self, prover: SafetyProver, models: Sequence[Model], run: RunContext, cleanup: ExitStack, *, may_search: bool
+        self,
+        attempt: Callable[[RunContext], Iterable[ProverNews]],
+        models: Sequence[Model],
+        run: RunContext,
+        cleanup: ExitStack,
+        *,
+        may_search: bool,
     ) -> None:
         """Start a job for some models, if that is possible. A search reserves its core."""
-        flags = cleanup.enter_context(mmap.mmap(-1, len(models)))
+        flags = cleanup.enter_context(mmap.mmap(-1, len(models) + len(_Flag)))
 
-        def prove(emit: Callable[[SafetyProof], None], own: RunContext) -> None:
-            for proof in prover(models, own, may_search):
-                emit(proof)
-                for position, model in enumerate(models):
-                    flags[position] |= answers(proof, Question(model))
+        def prove(emit: Callable[[ProverNews], None], own: RunContext) -> None:
+            try:
+                for news in attempt(own):
+                    emit(news)
+                    flags[_Flag.IS_REFUTED] |= isinstance(news, WalkViolation)
+                    for position, model in enumerate(models):
+                        flags[position] |= isinstance(news, SafetyProof) and answers(news, Question(model))
+            finally:
+                flags[_Flag.HAS_ENDED] = True
 
         job = cleanup.enter_context((start_on_free_core if may_search else start_job)(prove, run, unwinds=True))
         if job is not None:
@@ -56,18 +74,27 @@ class BackgroundProof:
             self._flags = flags
             self.has_searched = may_search
 
+    def is_refuted(self) -> bool:
+        """Return whether `take` has a violation."""
+        return bool(self._flags[_Flag.IS_REFUTED])
+
     def watch(self, models: Sequence[Model]) -> Callable[[], bool]:
-        """Return a quick test of whether `take` has a proof for all of these models."""
+        """Return a quick test of whether `take` has a proof for all of these models, or a violation."""
         flags = self._flags
         positions = [
             next((index for index, own in enumerate(self._models) if is_same_model(own, model)), None)
             for model in models
         ]
-        return lambda: flags is not None and all(index is not None and flags[index] for index in positions)
+        return lambda: self.is_refuted() or all(index is not None and flags[index] for index in positions)
 
-    def take(self) -> Iterable[SafetyProof]:
+    def watch_failure(self, model: Model) -> Callable[[], bool]:
+        """Return a quick test of whether the job has ended without an answer for a model."""
+        is_answered = self.watch([model])
+        return lambda: bool(self._flags[_Flag.HAS_ENDED]) and not is_answered()
+
+    def take(self) -> Iterable[ProverNews]:
         return () if self._job is None else self._job.take()
 
-    def wait(self, run: RunContext) -> Iterable[SafetyProof]:
-        """Yield the remaining proofs. Raises like `run.check`."""
+    def wait(self, run: RunContext) -> Iterable[ProverNews]:
+        """Yield the remaining results. Raises like `run.check`."""
         return () if self._job is None else self._job.follow(run)

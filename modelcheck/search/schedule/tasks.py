@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 from functools import cached_property
 
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.budgets import SMALL_SIZE
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope, plan_walks
@@ -18,8 +19,8 @@ from oneleader.modelcheck.search.reuse import EarlierRun, is_reusable
 from oneleader.modelcheck.search.safety.exploration import RemarkCallback
 from oneleader.modelcheck.search.safety.flooded_search import FloodMemory
 from oneleader.modelcheck.search.safety.searcher import Searcher, SearchResult
-from oneleader.modelcheck.search.schedule.background_proof import BackgroundProof, SafetyProver
-from oneleader.modelcheck.search.schedule.evidence import Evidence
+from oneleader.modelcheck.search.schedule.background_proof import BackgroundProof, ProverNews
+from oneleader.modelcheck.search.schedule.evidence import Evidence, FinishedSearch, SafetyProof
 from oneleader.modelcheck.search.schedule.record import Entry, Record
 from oneleader.modelcheck.search.schedule.resume import ExplorationCheckpoint
 from oneleader.modelcheck.search.verdict import Exploration, Verdict
@@ -29,6 +30,9 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import LIVENESS_KINDS, Check, Property, Protocol
 
 NO_ANSWER = "no answer"
+
+type SafetyProver = Callable[[Sequence[Model], RunContext, bool], Iterable[SafetyProof | Trace]]
+"""Tries to prove that some models are safe. The flag allows a search for an invariant if no stored one suffices."""
 
 
 def ignore(_: object) -> None:
@@ -49,7 +53,7 @@ class Request:
         prover: What may replace the safety searches and the random walks.
         evidence: What the command already knows.
         known_runs: Yields the violations that earlier commands have found, or is None if they do not count.
-        has_known_runs: Returns whether there may be any by now. The prover can add one at any time.
+        has_known_runs: Returns whether any are stored. The prover's violations count under the same condition.
         needs_coverage: Whether a vacuous check ends the work. Flooding and proofs then need further witnesses.
         on_size: Receives the results of one size and its bounds, once they hold or only await liveness checks.
         on_beyond: Receives a violation beyond the bounds at once, unless the request is strict.
@@ -163,8 +167,18 @@ class Agenda:
         return [model for model in self.walk_models if not self.record.is_proved(model)]
 
     def take_proofs(self) -> None:
-        for evidence in self.proof.take():
+        for evidence in self.interpret(self.proof.take()):
             self.record.add(evidence)
+
+    def interpret(self, results: Iterable[ProverNews]) -> Iterator[Evidence]:
+        """Yield the evidence in the prover's results. A violation counts like one that the walks have found."""
+        for news in results:
+            if isinstance(news, SafetyProof):
+                yield news
+            elif self.walks.within is None:
+                self.note_violation(news)
+                within: Iterable[WalkViolation] = filter(None, [self.walks.within])
+                yield from (FinishedSearch(found.to_exploration(self.request.options)) for found in within)
 
     def note_violation(self, found: WalkViolation) -> None:
         """Keep a violation from a walk, in a model of the record if one contains it."""

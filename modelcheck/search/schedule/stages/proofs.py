@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
+from functools import partial
 
 from oneleader.modelcheck.base.budgets import SMALL_SIZE
 from oneleader.modelcheck.base.jobs import has_free_core
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.search.options import Options
-from oneleader.modelcheck.search.schedule.evidence import SafetyProof
+from oneleader.modelcheck.search.schedule.background_proof import ProverNews
+from oneleader.modelcheck.search.schedule.evidence import Evidence, SafetyProof
 from oneleader.modelcheck.search.schedule.tasks import Agenda, Task
 from oneleader.modelcheck.semantics.model import Model
 
@@ -49,10 +52,10 @@ def start_known_invariants(agenda: Agenda, options: Options) -> tuple[()]:
     return ()
 
 
-def finish_known_invariants(agenda: Agenda, options: Options) -> Iterable[SafetyProof]:
+def finish_known_invariants(agenda: Agenda, options: Options) -> Iterable[Evidence]:
     """Wait for that job. Without one, try the invariants now, when they delay no counterexample of the walks."""
     if agenda.proof.has_started:
-        return agenda.proof.wait(options.run)
+        return agenda.interpret(agenda.proof.wait(options.run))
     return _prove(agenda, options, may_search=False)
 
 
@@ -66,18 +69,30 @@ def may_infer(agenda: Agenda) -> bool:
     return not agenda.proof.has_searched and bool(list_unproved(agenda))
 
 
-def infer(agenda: Agenda, options: Options) -> Iterable[SafetyProof]:
+def infer(agenda: Agenda, options: Options) -> Iterable[Evidence]:
     return _prove(agenda, options, may_search=True)
 
 
 def _start(agenda: Agenda, models: list[Model], options: Options, *, may_search: bool) -> None:
-    prover, run = agenda.request.prover, replace(options.run.quiet(), pending=None)
-    assert prover is not None
-    if has_free_core(run):
-        agenda.proof.start(prover, models, run, agenda.cleanup, may_search=may_search)
+    if has_free_core(run := options.run.quiet()):
+        attempt = partial(_ask_prover, agenda, models, may_search=may_search)
+        agenda.proof.start(attempt, models, run, agenda.cleanup, may_search=may_search)
 
 
-def _prove(agenda: Agenda, options: Options, *, may_search: bool) -> Iterable[SafetyProof]:
-    assert agenda.request.prover is not None
+def _prove(agenda: Agenda, options: Options, *, may_search: bool) -> Iterable[Evidence]:
     options.run.report("proving safety")
-    return agenda.request.prover(list_unproved(agenda), replace(options.run.quiet(), pending=None), may_search)
+    return agenda.interpret(_ask_prover(agenda, list_unproved(agenda), options.run.quiet(), may_search=may_search))
+
+
+def _ask_prover(agenda: Agenda, models: list[Model], run: RunContext, *, may_search: bool) -> Iterator[ProverNews]:
+    """Yield the proofs, and any violation that the request would also accept from an earlier command."""
+    request, run = agenda.request, replace(run, pending=None)
+    assert request.prover is not None
+    for result in request.prover(models, run, may_search):
+        if isinstance(result, SafetyProof):
+            yield result
+        elif request.known_runs is not None:
+            from oneleader.modelcheck.search.random_runs.known_runs import repeat_known_run  # Few requests need it.
+
+            options = request.options.with_run(run.without_deadline())
+            yield from filter(None, [repeat_known_run(request.protocol, request.protocol.checks, result, options)])

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import partial
 
 from oneleader.modelcheck.evidence.table import Answer
+from oneleader.modelcheck.liveness.results import LivenessResult, Reason
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.reuse import REUSE_REMARK, EarlierRun, is_reusable
 from oneleader.modelcheck.search.schedule.evidence import FinishedSearch
@@ -25,10 +27,18 @@ def load_result(task: Task, options: Options) -> FinishedSearch | None:
         found = task.earlier_run.load(accepts_proof=accepts_proof)
         if found is None and task.entry.claims:
             found = task.earlier_run.load_unfinished(accepts_proof=accepts_proof)
+        if found is not None and any(_lacks_search(task, result) for result in found.liveness):
+            kept = tuple(result for result in found.liveness if not _lacks_search(task, result))
+            found = replace(found, liveness=kept, is_deferred=True)
         if (exploration := found or task.earlier_run.load_safety()) is not None:
             task.request.on_remark(REUSE_REMARK)
             return FinishedSearch(exploration)
     return None
+
+
+def _lacks_search(task: Task, result: LivenessResult) -> bool:
+    """Return whether a test has replaced a search that this request requires."""
+    return result.reason is Reason.TESTED_WITH_TIMING and task.is_required(result.claim)
 
 
 def save_result(task: Task, options: Options) -> None:

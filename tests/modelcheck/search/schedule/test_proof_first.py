@@ -12,7 +12,6 @@ from oneleader.api import checking
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.decide import checked_models
-from oneleader.modelcheck.decide.known_runs import keep_run
 from oneleader.modelcheck.evidence.outcome import Status
 from oneleader.modelcheck.evidence.table import Mark
 from oneleader.modelcheck.liveness.check import make_stopped_result
@@ -20,6 +19,7 @@ from oneleader.modelcheck.render.summary import summarize_findings
 from oneleader.modelcheck.search.options import CHECK_ENGINE
 from oneleader.modelcheck.search.random_runs import witnesses
 from oneleader.modelcheck.search.safety import exploration
+from oneleader.modelcheck.search.schedule import plan
 from oneleader.modelcheck.search.schedule.stages import liveness, safety, walks
 from tests.compiler import needs_compiler
 from tests.golden import assert_golden
@@ -129,19 +129,22 @@ def test_earlier_check_completes_the_coverage_of_proved_sizes(edited, monkeypatc
     assert (("saved", 0), "in the check `quick`") in result.verdicts[1].coverage.elsewhere
 
 
-def test_violation_that_only_the_prover_finds_is_shown(reused_results, monkeypatch):
-    def refute(protocol, _models, run, _may_search):
-        keep_run(protocol, trace, run)
-        return []
+@pytest.mark.parametrize("jobs", [1, 2])
+@pytest.mark.parametrize("limit", [2, 200], ids=["beyond the bounds", "within them"])
+def test_violation_that_only_the_prover_finds_ends_the_searches(jobs, limit, monkeypatch):
+    def search_forever(_searcher, _first, options):
+        while True:
+            options.run.check()
+            time.sleep(0.01)
 
-    text = COUNTERS.replace("copy <= count", "copy < 9").replace("200", "2").replace("3, 5", "4")
-    monkeypatch.setenv("ONELEADER_REUSE", "0")
-    trace = api.check(api.parse(text), within="1 node, count <= 9, copy <= 9, spare <= 9", jobs=1).counterexample.trace
-    monkeypatch.setattr(checked_models, "prove_models", lambda *_: [])
-    assert check(text)[0].exit_status == 0
-    monkeypatch.setenv("ONELEADER_REUSE", "1")
-    monkeypatch.setattr(checked_models, "prove_models", refute)
-    assert check(text)[0].exit_status == 1
+    text = COUNTERS.replace("copy <= count", "copy < 9").replace("200", str(limit)).replace("3, 5", "4")
+    trace = api.check(api.parse(text), within="4 nodes, count <= 9, copy <= 9, spare <= 9").counterexample.trace
+    monkeypatch.setattr("threading.enumerate", list)
+    monkeypatch.setattr(walks, "find_walk_violation", lambda *_: None)
+    monkeypatch.setattr(plan, "_is_paused", lambda task: task.paused is not None and task.agenda.proof.has_searched)
+    monkeypatch.setattr(safety, "finish_search", search_forever)
+    monkeypatch.setattr(checked_models, "prove_models", lambda *given: [trace] if given[-1] else [])
+    assert check(text, jobs, checks=["full"])[0].counterexample.violated_property == "behind"
 
 
 @pytest.fixture(params=[Status.DEPTH, Status.TIME])
@@ -172,3 +175,9 @@ def test_only_a_larger_cluster_may_be_tested(text, selection, expected):
     result, _ = check(text, **selection)
     assert (result.exit_status, list_marks(result, "shines")) == (0, expected)
     assert ("-p shines" in result.to_text()) == (Mark.TESTED in expected.values())
+
+
+@pytest.mark.usefixtures("_large_graphs", "reused_results")
+def test_selected_check_does_not_reuse_a_test():
+    assert check(LAMPS)[0].tested == ["shines"]
+    assert list_marks(check(LAMPS, checks=["large"])[0], "shines") == {(4,): Mark.CHECKED}
