@@ -131,8 +131,10 @@ def _visit(current: Round, record: Record, nodes: int, emit: Emit, run: RunConte
             subject = describe_cluster(record.request.protocol, cells.sizes)
             run.report(f"{subject}: {stage.name}")
             log = time_stage(stage.name, subject, replace(run, on_stage=emit))
+            is_untested = cells.timely is None
             cells = stage.attempt(record, cells, replace(run, on_stage=None))
-            if run.is_expired and not record.list_violations(cells):
+            has_new_stall = is_untested and any(result.fails_strictly for result in cells.timely or ())
+            if run.is_expired and not has_new_stall and not record.list_violations(cells):
                 log("out of time")
                 raise OutOfTimeError  # An unfinished result must not replace an estimate.
             record.cells[nodes] = cells
