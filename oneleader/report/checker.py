@@ -19,9 +19,12 @@ from oneleader.modelcheck.decide.request import Listener, Request
 from oneleader.modelcheck.decide.run_files import InvalidViolationError, replay_violation, write_violation
 from oneleader.modelcheck.decide.search_plans import CHEAP_SEARCH, plan_repeatable_check
 from oneleader.modelcheck.decide.time_limit import TimeLimit
+from oneleader.modelcheck.evidence import facts
 from oneleader.modelcheck.evidence.facts import Proved
 from oneleader.modelcheck.evidence.outcome import Limits, raise_if_interrupted
+from oneleader.modelcheck.evidence.scopes import covers
 from oneleader.modelcheck.evidence.table import Answer
+from oneleader.modelcheck.proof.explain.facts import state_recovery
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof
 from oneleader.modelcheck.render.summary import describe_passed_size
@@ -68,10 +71,8 @@ class _CertifiedProver:
     def __call__(
         self, model: Model, claim: Property, run: RunContext = DEFAULT_RUN, inputs: frozenset[str] = frozenset()
     ) -> bool:
-        size = model.sizes[0]
-        has_own_assumptions = (model.network, model.faults) == (self.protocol.network, self.protocol.faults)
-        sizes = [proof.size for proof in self.proofs if proof.goal == claim.name]
-        is_proved = has_own_assumptions and (size in sizes or (None in sizes and size >= 2))
+        unconditional = (proof for proof in state_recovery(self.protocol, self.proofs) if not proof.conditions)
+        is_proved = any(covers(proof, claim.name, facts.Scope.of_model(model)) for proof in unconditional)
         return is_proved or ScheduleProver()(model, claim, run, inputs)
 
 

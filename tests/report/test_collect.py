@@ -5,6 +5,10 @@ from __future__ import annotations
 import pytest
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof
+from oneleader.modelcheck.search.options import Options
+from oneleader.modelcheck.search.questions import plan_models
+from oneleader.report import checker
 from oneleader.report.build import report_of
 from oneleader.report.collect import collect_inputs
 from oneleader.report.model import ClaimStatus, Report
@@ -31,6 +35,22 @@ def build_worded_report(text: str) -> Report:
     protocol = check(Source("idle.elect", text))[0]
     inputs = collect_inputs(protocol, lambda *_: None, lambda _: Extras(), DEFAULT_RUN)
     return load_wording().apply(report_of(inputs, frozenset(), {}, "1")[0])
+
+
+@pytest.mark.parametrize(
+    ("size", "crashes", "is_proved"),
+    [(3, 1, True), (None, 2, True), (4, 1, False), (3, 3, False)],
+)
+def test_certified_recovery_covers_only_its_sizes_and_faults(size, crashes, is_proved, monkeypatch) -> None:
+    def parse(limit: int):
+        text = f"{NOBODY}faults: crash up to {limit}\nrecovers ticked with a quorum: exists n in node: n.ticks > 0\n"
+        return check(Source("idle.elect", text))[0]
+
+    monkeypatch.setattr(checker, "ScheduleProver", lambda: lambda *_: False)
+    asked = parse(crashes)
+    (model,) = plan_models(asked, asked.checks[1], Options())
+    claim = next(claim for claim in asked.properties if claim.name == "ticked")
+    assert checker._CertifiedProver(parse(2), (RecoveryProof("ticked", size, ()),))(model, claim) is is_proved
 
 
 @pytest.mark.usefixtures("quickly_compiled")
