@@ -36,7 +36,7 @@ def state_verdicts(verdicts: Sequence[Verdict], walked: Iterable[Model] = ()) ->
         facts += own
         is_explained = any(isinstance(fact, Open) and not fact.is_optional for fact in own)
         if verdict.answer is Answer.UNKNOWN and not is_explained:
-            facts.append(_state_unfinished(verdict))
+            facts.append(state_unfinished(verdict))
     return [*facts, *_state_walks(walked, facts)]
 
 
@@ -45,10 +45,11 @@ def state_proofs(proofs: Iterable[Proved], verdicts: Sequence[Verdict]) -> list[
     facts: list[Fact] = [fact for fact in proofs if fact.method is Method.INDUCTION]
     if not facts or any(verdict.answer is Answer.VIOLATED for verdict in verdicts):
         return []
-    return [*facts, *(_state_unfinished(verdict) for verdict in verdicts if verdict.answer is Answer.UNKNOWN)]
+    return [*facts, *(state_unfinished(verdict) for verdict in verdicts if verdict.answer is Answer.UNKNOWN)]
 
 
-def _state_unfinished(verdict: Verdict) -> Open:
+def state_unfinished(verdict: Verdict) -> Open:
+    """Return the fact that keeps a check open as a whole. It belongs to no cell, so no proof can close it."""
     sizes = (None,) * len(verdict.protocol.kinds)
     return Open("", Scope.of_spec(verdict.protocol, sizes), Method.SEARCH, verdict.reason)
 
@@ -85,7 +86,7 @@ def _state_verdict(verdict: Verdict) -> Iterator[Fact]:
     for model in verdict.skipped_models:
         yield from _state_results(report_unstarted(model), "not explored", witnessed, is_required=is_required)
     if verdict.answer is Answer.VIOLATED and all(item.answer is not Answer.VIOLATED for item in verdict.explorations):
-        yield from _state_vacuity(verdict)
+        yield from state_vacuity(verdict)
 
 
 def _state_searches(searches: Sequence[Exploration], *, is_required: bool) -> Iterator[Fact]:
@@ -118,7 +119,8 @@ def _state_results(search: Exploration, why: str, witnessed: set[str], *, is_req
             yield kind(entry.name, scope, Method.SEARCH, own, detail=search)
 
 
-def _state_vacuity(verdict: Verdict) -> Iterator[Refuted]:
+def state_vacuity(verdict: Verdict) -> Iterator[Refuted]:
+    """Yield the violations of a check that has a gap in its coverage, or a premise that is never true."""
     names = [*verdict.coverage.unwitnessed, *(item.premise.name for item in verdict.unmet_premises if item.is_certain)]
     if verdict.coverage.missing or not names:
         names.append(NO_DEAD_CODE)

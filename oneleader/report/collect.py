@@ -174,6 +174,7 @@ def collect_inputs(
         timely=timely,
         pace=pace,
         needs_all_liveness=not scope.proves_first(),
+        needs_vacuity_test=scope.proves_first(),
         compared=list_compared_violations(sections) if scope.is_strict() else (),
         failed=list_simulation_failures(sections),
         recovery=recovery,

@@ -18,7 +18,8 @@ from oneleader.modelcheck.proof.trusted.encode.claims import MINORITY_CANNOT_ELE
 from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.proof.trusted.scope import expand_size
-from oneleader.modelcheck.search.facts import state_verdicts, state_violations
+from oneleader.modelcheck.search.combine import VACUOUS
+from oneleader.modelcheck.search.facts import state_unfinished, state_vacuity, state_verdicts, state_violations
 from oneleader.modelcheck.search.models import describe_bounds
 from oneleader.modelcheck.search.verdict import Exploration, Result, Verdict, attach_timely_results
 from oneleader.modelcheck.semantics.model import Model
@@ -86,6 +87,7 @@ class Evidence:
         pace: The delays and the settings with which deadlines were tested and outages were measured.
         timely: The results of the timely runs.
         needs_all_liveness: Whether a liveness search that a limit has ended leaves the verdict open for every size.
+        needs_vacuity_test: Whether a check that may be vacuous leaves the verdict open even if the spec is proved.
     """
 
     protocol: Protocol
@@ -108,6 +110,7 @@ class Evidence:
     pace: Pace = Pace()
     timely: tuple[TimelyResult, ...] = ()
     needs_all_liveness: bool = False
+    needs_vacuity_test: bool = True
 
     @property
     def subject(self) -> Subject:
@@ -194,6 +197,17 @@ def _state_checks(evidence: Evidence) -> Iterator[Fact]:
             yield Tested(fact.name, fact.scope, fact.method)
         else:
             yield replace(fact, is_optional=True)
+    if evidence.needs_vacuity_test:
+        yield from _judge_unknown_checks(evidence.verdicts)
+
+
+def _judge_unknown_checks(verdicts: Iterable[Verdict]) -> Iterator[Fact]:
+    """Yield the facts for each unknown check that is vacuous, or may be. No proof rules that out."""
+    for verdict in (verdict for verdict in verdicts if verdict.answer is Answer.UNKNOWN):
+        if verdict.coverage.gaps:
+            yield from state_vacuity(replace(verdict, reason=VACUOUS))
+        elif verdict.unmet_premises or not (verdict.is_safe and verdict.coverage.complete):
+            yield state_unfinished(verdict)
 
 
 def _iter_optional_questions(evidence: Evidence) -> Iterator[tuple[str, Scope]]:

@@ -33,6 +33,7 @@ from oneleader.report.verify import parse_report
 from oneleader.sizing.compare import stages as comparison_stages
 from tests.cli.elections import SOUND
 from tests.cli.test_shared_evidence import CORRECT, ONLY_FIXED_SIZES
+from tests.cli.test_stall_conditions import SPEC as LIVELOCK
 from tests.compiler import needs_compiler
 from tests.golden import assert_golden
 from tests.modelcheck.search.advice.test_coverage_gaps import CROWD, TRIO
@@ -243,6 +244,49 @@ def test_reader_confirms_a_report_whose_checks_ran_out_of_time(slow, stages, mon
     assert result.returncode == 0, result.stdout
 
 
+LAMPS = """protocol lamps
+process node:
+    lit: bool = false
+    warm: bool = false
+network: reliable
+action heat: warm := true
+action light if warm: lit := true
+check both: 3, 4 nodes
+"""
+SHINES = "recovers shines with a quorum: exists n in node: n.lit\n"
+UNMET_PREMISE = "safety s: (lit and not warm) implies false == lit\n"
+DEAD_CODE = "action never if lit and not warm: lit := false\nsafety s: not (lit and not warm)\n"
+
+
+@pytest.mark.parametrize(
+    ("fault", "unfinished", "is_proved", "status"),
+    [
+        (UNMET_PREMISE + SHINES, ["both, model 2, shines"], True, 1),
+        (DEAD_CODE, ["both, model 1", "both, model 2"], True, 3),
+        (DEAD_CODE + SHINES, ["both, model 2, shines"], False, 1),
+    ],
+    ids=["premise", "coverage", "gap"],
+)
+def test_unfinished_work_does_not_let_a_vacuous_spec_pass(fault, unfinished, is_proved, status, monkeypatch):
+    def divide_time(*arguments, original=report._divide_time):
+        limit, rest = original(*arguments)
+        limit.unfinished.update(unfinished)
+        return limit, rest
+
+    if not is_proved:
+        monkeypatch.setattr(report, "start_certificate", lambda *_: nullcontext(lambda *_: None))
+    Path("my.elect").write_text(LAMPS + fault)
+    monkeypatch.setattr(report, "_divide_time", divide_time)
+    monkeypatch.setattr(build, "try_generate_node", lambda *_: "that takes long")
+    monkeypatch.setattr(Checker, "seek_violation", lambda _: None)
+    monkeypatch.setattr("oneleader.report.build.evaluate_crashes", lambda *_, **__: {})
+    result = run_cli("report", "my.elect", "-o", "my.html", "--jobs", "1")
+    assert result.returncode == status, result.stdout
+    checked = run_cli("report", "--check", "my.html", "--jobs", "1")
+    assert checked.returncode == 0, checked.stdout
+    assert all(f"`{name}`" in " ".join(checked.stdout.split()) for name in unfinished)
+
+
 @pytest.fixture
 def overrun(monkeypatch):
     """Provide a way to let a function take an hour. The limit of the commands is too long to be reached otherwise."""
@@ -312,6 +356,22 @@ def test_comparison_that_runs_out_of_time_has_the_grades_that_it_has_reached(
     assert (result.returncode, size["evidence"], size["election"]["trials"]) == (status, evidence, 5)
     assert (size["check"]["safety"] is None) == (status == 3)
     assert "--total-time inf" in result.stdout
+
+
+@pytest.mark.usefixtures("default_walks")
+def test_comparison_keeps_a_stall_that_it_finds_at_its_deadline(overrun, monkeypatch):
+    def has_tested(*arguments, original=comparison_stages.decide):
+        inquiry = original(*arguments)
+        overrun(lambda: None, lambda: bool(inquiry.timely))()
+        return inquiry
+
+    Path("my.elect").write_text(LIVELOCK + "leader if node == {self} with token 1\n")
+    set_budgets(monkeypatch, timely_steps=12_000, walk_steps=10_000)
+    monkeypatch.setattr(comparison_stages, "decide", has_tested)
+    options = "--nodes", "3", "--trials", "5", "--samples", "10", "--no-prove", "--jobs", "1", "--json"
+    result = run_cli("compare", "my.elect", *options)
+    marks = {row["property"]: row["mark"] for row in json.loads(result.stdout)["table"]}
+    assert (result.returncode, marks["somebody_serves"]) == (1, "violated")
 
 
 @pytest.mark.usefixtures("default_walks")

@@ -43,8 +43,10 @@ _Goals = Sequence[tuple[Model, dict[Premise, Property]]]
 def add_unmet_premises(verdicts: Sequence[Verdict], options: Options, *, is_strict: bool) -> Verdict:
     """Return the last verdict with the premises that no check meets. Only a strict command changes its answer."""
     last = verdicts[-1]
-    if options.given or any(verdict.answer is not Answer.HOLDS for verdict in verdicts):
+    if options.given or not all(verdict.is_safe for verdict in verdicts):
         return last  # Chosen constants may well rule out a premise.
+    if options.run.is_expired and any(verdict.answer is Answer.UNKNOWN for verdict in verdicts):
+        return last  # The answer is open anyway, and keeps its reason.
     models = [search.model for verdict in verdicts for search in verdict.explorations]
     unmet = find_unmet_premises(models, options, math.inf if is_strict else budgets.PREMISE_SECONDS)
     last = replace(last, unmet_premises=tuple(item for item in unmet if item.clusters or is_strict))

@@ -5,11 +5,14 @@ import json
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.evidence.outcome import Status
+from oneleader.modelcheck.liveness.check import make_stopped_result
 from oneleader.modelcheck.search.advice import premises
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, plan_models
+from oneleader.modelcheck.search.schedule.stages import liveness
 from tests.recipes.recipes_support import RECIPES, edit_production
-from tests.support.commands import HOLDS, VIOLATED, run_cli
+from tests.support.commands import HOLDS, UNKNOWN, VIOLATED, run_cli
 
 pytestmark = pytest.mark.slow
 
@@ -95,3 +98,12 @@ def test_proof_is_judged_by_checks_of_requested_sizes(item, named):
 
 def test_proof_fails_if_no_check_meets_a_premise():
     assert [cell.name for cell in api.prove(api.parse(VACUOUS), sizes=[2]).table.violations] == ["s"]
+
+
+def test_open_liveness_does_not_hide_an_unmet_premise(tmp_path, monkeypatch):
+    monkeypatch.setattr(
+        liveness, "check_liveness", lambda *_, claims, **__: [make_stopped_result(claims[0], Status.MEMORY)]
+    )
+    for claim, status in (("away implies asked", VIOLATED), ("asked implies not away", UNKNOWN)):
+        (tmp_path / "p.elect").write_text(SPEC.format(f"safety s: {claim}\nleads_to r: asked ~> not away"))
+        assert run_cli("check", "p.elect", "--jobs", "1", cwd=tmp_path).returncode == status
