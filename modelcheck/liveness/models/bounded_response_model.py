@@ -64,7 +64,7 @@ def has_stricter_timing(claim: Property) -> bool:
     return is_settling or (claim.kind is not PropertyKind.STAYS and claim.within is not None)
 
 
-def exclude_faults(model: Model, claim: Property) -> Model:
+def exclude_faults[WorldT: (Model, Protocol)](model: WorldT, claim: Property) -> WorldT:
     """Return the model of a deadline. That of a `leads_to` is about runs without faults, although clocks may drift."""
     if claim.kind is not PropertyKind.LEADS_TO:
         return model

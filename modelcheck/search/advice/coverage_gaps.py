@@ -17,6 +17,8 @@ from oneleader.modelcheck.base.run import STOP_ERRORS
 from oneleader.modelcheck.base.store.result_cache import NO_CACHE
 from oneleader.modelcheck.evidence.outcome import Outcome, raise_if_interrupted
 from oneleader.modelcheck.evidence.table import Answer
+from oneleader.modelcheck.liveness.check import has_deadline
+from oneleader.modelcheck.liveness.models.bounded_response_model import adapt_timing, exclude_faults
 from oneleader.modelcheck.native.compilation.build import QUICKLY_COMPILED
 from oneleader.modelcheck.native.errors import NATIVE_ERRORS
 from oneleader.modelcheck.search.advice.iterative_bounds import iter_raisable_bounds
@@ -48,18 +50,20 @@ def judge_coverage(protocol: Protocol, check: Check, verdict: Verdict, options: 
     blocking_bounds: dict[tuple[str, int], str] = {}
     run = replace(options.run, cache=NO_CACHE).quiet()
     options = replace(options.with_run(run), checkpoint_directory=None, distribution=None)
-    probed = _state_as_reachable(protocol, gaps)
+    probes = list(_iter_probes(protocol, gaps, options))
     is_sampled = False
     with suppress(*STOP_ERRORS):  # The verdict is returned with whatever has been found so far.
-        for name, outcome in _sample_declared_checks(probed, verdict, options):
-            reached = gaps - elsewhere.keys() - _find_uncovered(protocol, [outcome])
-            elsewhere |= dict.fromkeys(reached, f"in the check `{name}`")
-            if gaps <= elsewhere.keys():
-                break
+        for probed, wanted, own in probes:
+            for name, outcome in _sample_declared_checks(probed, verdict, own):
+                reached = wanted - elsewhere.keys() - _find_uncovered(protocol, [outcome])
+                elsewhere |= dict.fromkeys(reached, f"in the check `{name}`")
+                if wanted <= elsewhere.keys():
+                    break
         is_sampled = not run.is_expired
-        brief = options.with_run(run.within_cpu(BLOCKING_BOUNDS_SECONDS).limit_optimization(QUICKLY_COMPILED))
-        for row in check.rows:
-            _probe_row(probed, row, brief, gaps - elsewhere.keys(), blocking_bounds)
+        brief = run.within_cpu(BLOCKING_BOUNDS_SECONDS).limit_optimization(QUICKLY_COMPILED)
+        for probed, wanted, own in probes:
+            for row in check.rows:
+                _probe_row(probed, row, own.with_run(brief), wanted - elsewhere.keys(), blocking_bounds)
     if is_narrowed:
         judged = _remove_gaps(verdict, elsewhere | {item: f"with {text}" for item, text in blocking_bounds.items()}, {})
         return judged if is_sampled and not run.is_expired else _withdraw_gaps(judged)
@@ -91,6 +95,23 @@ def _remove_gaps(
         return replace(verdict, coverage=coverage)
     answer, reason = combine_answers(list(verdict.explorations), coverage)
     return replace(verdict, coverage=coverage, answer=answer, reason=reason)
+
+
+def _iter_probes(
+    protocol: Protocol, gaps: set[tuple[str, int]], options: Options
+) -> Iterator[tuple[Protocol, set[tuple[str, int]], Options]]:
+    """Yield each spec in which to look for some of the gaps, with those gaps and the options.
+
+    The left side of a deadline counts only in the runs that the deadline covers, which have no faults.
+    """
+    deadlines = [claim for claim in protocol.properties if has_deadline(claim) and (claim.name, 0) in gaps]
+    premises = {(claim.name, 0) for claim in deadlines}
+    if others := gaps - premises:
+        yield _state_as_reachable(protocol, others), others, options
+    if deadlines:
+        timing = None if protocol.timing is None else adapt_timing(protocol.timing)
+        assumed = replace(exclude_faults(protocol, deadlines[0]), timing=timing)
+        yield _state_as_reachable(assumed, premises), premises, replace(options, faults=None, network=None)
 
 
 def _state_as_reachable(protocol: Protocol, gaps: set[tuple[str, int]]) -> Protocol:

@@ -130,3 +130,15 @@ def test_missed_deadline_fails_the_commands_and_replays(tmp_path, timing):
 @pytest.mark.usefixtures("quickly_compiled")
 def test_left_side_that_no_test_meets_is_unknown():
     assert api.check(api.parse(NEVER_ASKED.replace("LIMIT", "5 s")), jobs=1).exit_status == 3
+
+
+@needs_compiler
+@pytest.mark.usefixtures("quickly_compiled")
+@pytest.mark.parametrize(
+    ("premise", "status"),
+    [("answered and not asked", 1), ("asked and (exists c in client: c != self)", 0)],
+    ids=["only after a restart", "only with two clients"],
+)
+def test_another_check_excuses_a_left_side_only_if_it_needs_no_fault(premise, status):
+    text = SPEC.replace("asked and (", f"{premise} and (").replace("LIMIT", "5 s") + TIMED
+    assert api.check(api.parse(text + "check one: 1 client, 1 server, channel <= 1\n"), jobs=1).exit_status == status
