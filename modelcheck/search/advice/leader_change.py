@@ -64,15 +64,19 @@ def cover_leader_change(
     searches = [search for verdict in verdicts for search in verdict.explorations if _may_show_change(search.model)]
     if not searches:
         return last
+    # A proof has no bounds, but it covers only its own sizes.
+    bounded = [search for search in searches if not search.is_proved]
     options = replace(options, checkpoint_directory=None)
     run = replace(options.run, cache=NO_CACHE).labelled("checking that the leader changes within the bounds")
     try:
-        found = find_bounds(protocol, checks, [search.model for search in searches], options.with_run(run))
+        found = find_bounds(protocol, checks, [search.model for search in bounded or searches], options.with_run(run))
     except OutOfTimeError:
+        if not bounded:
+            return last
         return replace(last, answer=Answer.UNKNOWN, reason="the search for a change of leader did not finish")
-    if found is False:
-        return _add_remark(last, NO_SECOND_LEADER)
-    if found is True or any(search.is_proved for search in searches):  # A proof has no bounds.
+    if found is False:  # The remark is about all sizes, so it needs all of them to have been tried.
+        return last if 0 < len(bounded) < len(searches) else _add_remark(last, NO_SECOND_LEADER)
+    if found is True or not bounded:
         return last
     higher = _describe_raised_bounds(found)
     if not may_raise:
@@ -98,7 +102,8 @@ def find_bounds(
             return True
     probe = _deny_goal(protocol)
     own = replace(options, only=frozenset(claim.name for claim in probe.properties))
-    declared = [row for check in checks for row in check.rows]
+    # Only one row is raised, so the one that excludes the fewest faults comes first.
+    declared = sorted((row for check in checks for row in check.rows), key=lambda row: len(row.without) + len(row.kept))
     rows = [replace(row, sizes=(sizes,)) for sizes in clusters for row in declared if sizes in row.sizes]
     rows = list(dict.fromkeys(rows))[:MAX_ROWS]
     targets = [target for row in rows for target in _plan_targets(probe, row, row, own)]
@@ -134,8 +139,8 @@ def _plan_targets(probe: Protocol, row: Row, declared: Row, options: Options) ->
 def _iter_higher_bounds(probe: Protocol, rows: Sequence[Row], options: Options) -> Iterator[HigherBounds]:
     """Yield the lowest bounds that contain each random run with a second leader."""
     tried = set(rows)
-    for increment in INCREMENTS:
-        for declared in rows:
+    for declared in rows:
+        for increment in INCREMENTS:
             row = raise_row(probe, declared, options, increment)
             row = row if increment == INCREMENTS[-1] else replace(row, channel=declared.channel)
             for target in () if row in tried else _plan_targets(probe, row, declared, options):

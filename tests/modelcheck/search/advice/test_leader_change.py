@@ -1,5 +1,7 @@
 """The searches behind a verdict contain a change of leader, or the verdict says why they do not."""
 
+from dataclasses import replace
+
 import pytest
 
 from oneleader import api
@@ -70,6 +72,28 @@ def test_unfinished_search_is_unknown_and_names_the_bound(monkeypatch):
     result, _, _ = check(SPEC)
     assert result.exit_status == 3
     assert "epoch <= 8" in result.reason
+
+
+@pytest.mark.parametrize(("proved", "status"), [({3}, 1), ({2, 3}, 0)])
+def test_proof_excuses_only_the_bounds_of_its_own_size(monkeypatch, proved, status):
+    cover = leader_change.cover_leader_change
+
+    def cover_with_proofs(verdicts, *arguments, **options):
+        (verdict,) = verdicts
+        searches = tuple(replace(item, is_proved=max(item.model.sizes) in proved) for item in verdict.explorations)
+        return cover([replace(verdict, explorations=searches)], *arguments, **options)
+
+    monkeypatch.setattr(leader_change, "cover_leader_change", cover_with_proofs)
+    text = SPEC.replace("check small:", "check small:\n    3 workers, 1 db, db.epoch <= 4, channel <= 1\n   ") + ALONE
+    assert check(text)[0].exit_status == status
+
+
+def test_row_with_the_most_faults_is_raised():
+    text = SPEC.replace("network: loss", "network: loss\nfaults: restart of db")
+    text = text.replace("check small: 2", "check calm: 2 workers, 1 db, db.epoch <= 4, without restart\ncheck small: 2")
+    result, _, _ = check(text.replace("    epoch: nat = 0\nprocess w", "    durable epoch: nat = 0\nprocess w"))
+    assert result.findings.explorations[-1].model.faults
+    assert "epoch <= 8" in describe_bounds(result.findings.explorations[-1].model)
 
 
 def test_bounds_that_the_user_has_chosen_only_get_a_remark():
