@@ -25,10 +25,10 @@ from oneleader.modelcheck.proof.explain.counterexamples import (
 from oneleader.modelcheck.proof.search.attempts import ProofOptions
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.search.advice.vacuity import describe_unreached
+from oneleader.modelcheck.search.known_specs import is_known_to_pass
 from oneleader.modelcheck.search.options import Options, has_own_assumptions
 from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.modelcheck.semantics.properties import drop_liveness
-from oneleader.spec.builtin import is_correct_built_in
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, Protocol
 
@@ -55,9 +55,8 @@ def seek_violation(
     later = derived_checks.drop_larger_sizes(spec.checks[1:], requested)
     checks = [*spec.checks[:1], *later, *derived_checks.list_shallow_checks(spec, requested)]
     walks: WalkScope | None = WalkScope(clusters, checks=spec.checks)
-    is_unchanged = (proof.network, proof.faults) == (spec.network, spec.faults)
-    if spec.checks and is_unchanged and is_correct_built_in(spec.name, spec.source.text):
-        checks, walks = checks[:1], None  # The tests confirm that the rest finds nothing.
+    if spec.checks and is_known_to_pass(spec, replace(spec, network=proof.network, faults=proof.faults)):
+        checks, walks = checks[:1], None
     failure = _refute(proof, checks, walks, run, listener, tests_only_timers=tests_only_timers)
     if failure is not None and clusters is not None and not failure.is_about(clusters):  # Most bugs affect many sizes.
         resized = [derived_checks.resize_check(check, clusters) for check in checks]

@@ -29,12 +29,13 @@ from oneleader.modelcheck.render.conditions import warn_of_timely_findings
 from oneleader.modelcheck.render.next_steps import format_size_assumption
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.search.advice.vacuity import describe_unreached
+from oneleader.modelcheck.search.known_specs import is_known_to_pass
 from oneleader.modelcheck.search.models import list_sizes
 from oneleader.modelcheck.search.options import build_default_options
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
 from oneleader.modelcheck.search.random_runs.walks import WalkViolation
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.spec.builtin import is_correct_built_in, is_proved_built_in
+from oneleader.spec.builtin import is_proved_built_in
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Check, FaultKind, Protocol
@@ -106,9 +107,8 @@ def vet(
         options = options.with_limits(memory_bytes=memory_bytes)
 
     def attempt(real: Protocol) -> Vetting:
-        # The tests confirm that these specs have no violation.
-        is_unchanged = real is protocol and checks == protocol.checks
-        if (is_correct_built_in if is_unchanged else is_proved_built_in)(protocol.name, protocol.source.text):
+        is_proved = is_proved_built_in(protocol.name, protocol.source.text)  # That covers the real faults too.
+        if is_proved or is_known_to_pass(protocol, replace(real, checks=tuple(checks))):
             safe = frozenset(list_sizes(checks[:1]))
             return Vetting(is_safe=True, real=real, tried=safe, safe=safe)
         plan = Request(

@@ -31,6 +31,7 @@ from oneleader.modelcheck.render.summary import describe_passed_size
 from oneleader.modelcheck.replay.run import add_aftermath
 from oneleader.modelcheck.search.advice.coverage_gaps import judge_coverage
 from oneleader.modelcheck.search.advice.premises import add_unmet_premises
+from oneleader.modelcheck.search.known_specs import is_known_to_pass
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.options import CHECK_ENGINE, Options, build_default_options
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
@@ -43,7 +44,6 @@ from oneleader.report.earlier_checks import iter_earlier_results
 from oneleader.report.evidence import add_leader_witness
 from oneleader.report.model import StepDuration
 from oneleader.report.scope import Scope
-from oneleader.spec.builtin import is_correct_built_in
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Check, Property, Protocol
 
@@ -152,8 +152,8 @@ class Checker:
         A violation that has no run for a reader to replay becomes a verdict.
         """
         protocol = self.protocol
-        if is_correct_built_in(protocol.name, protocol.source.text):
-            return None  # The tests confirm that it finds nothing.
+        if is_known_to_pass(protocol):
+            return None
         request = Request(
             protocol,
             protocol.checks,

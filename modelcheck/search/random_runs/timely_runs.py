@@ -28,6 +28,7 @@ from oneleader.modelcheck.liveness.timely.explanation import explain_aftermath
 from oneleader.modelcheck.liveness.timely.runs import SEED
 from oneleader.modelcheck.liveness.timely.stalls import find_stalls, move_run
 from oneleader.modelcheck.search.answers import add_liveness_answers, iter_property_results
+from oneleader.modelcheck.search.known_specs import is_known_to_pass
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope, WalkTarget, plan_timely_runs
@@ -37,15 +38,13 @@ from oneleader.modelcheck.search.safety.exploration import report_bad_initial_st
 from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.pace import Pace
-from oneleader.spec.builtin import is_correct_built_in
 from oneleader.spec.protocol import Property, Protocol
 
 
 def may_have_findings(protocol: Protocol, options: Options = Options()) -> bool:
-    """Return whether timely runs could find anything. The tests confirm that the correct built-in specs pass them."""
-    is_known = is_correct_built_in(protocol.name, protocol.source.text) and options == Options()
+    """Return whether timely runs could find anything."""
     has_claims = any(is_timely_property(claim) and not has_deadline(claim) for claim in protocol.properties)
-    return has_claims and not is_known
+    return has_claims and not is_known_to_pass(protocol, options=options)
 
 
 def list_timely_findings(

@@ -8,6 +8,7 @@ from dataclasses import replace
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.decide.timely_plans import find_paced_failure
 from oneleader.modelcheck.evidence.facts import Method, Refuted, Scope
+from oneleader.modelcheck.search.known_specs import is_known_to_pass
 from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.semantics.pace import Pace
@@ -16,7 +17,6 @@ from oneleader.sizing.compare.request import Request
 from oneleader.sizing.compare.result import Comparison
 from oneleader.sizing.trials.environment import tabulate_delays
 from oneleader.sizing.trials.world import World
-from oneleader.spec.builtin import is_correct_built_in
 from oneleader.spec.protocol import Property, PropertyKind, Protocol
 from oneleader.spec.shell import quote_path
 
@@ -42,7 +42,7 @@ def add_missed_deadlines(comparison: Comparison, request: Request, run: RunConte
 
 def list_goals(protocol: Protocol) -> list[Property]:
     """Return the properties to test. A timed spec states its own limit on delays, and keeps its timers."""
-    if protocol.timed or is_correct_built_in(protocol.name, protocol.source.text):
+    if protocol.timed or is_known_to_pass(protocol):
         return []
     return [claim for claim in protocol.properties if claim.kind is PropertyKind.RECOVERS or _is_response(claim)]
 
