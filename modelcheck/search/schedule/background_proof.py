@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import mmap
+import time
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import ExitStack
 from enum import IntEnum
 
-from oneleader.modelcheck.base.jobs import Job, start_job, start_on_free_core
+from oneleader.modelcheck.base.jobs import RESULT_POLL_SECONDS, Job, start_job, start_on_free_core
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.search.questions import Question
 from oneleader.modelcheck.search.random_runs.walks import WalkViolation
@@ -91,6 +92,13 @@ class BackgroundProof:
         """Return a quick test of whether the job has ended without an answer for a model."""
         is_answered = self.watch([model])
         return lambda: bool(self._flags[_Flag.HAS_ENDED]) and not is_answered()
+
+    def give_head_start(self, seconds: float, run: RunContext) -> None:
+        """Wait a little for the end of the job, in any process. Raises like `run.check`."""
+        deadline = time.monotonic() + seconds
+        while self.has_started and not self._flags[_Flag.HAS_ENDED] and time.monotonic() < deadline:
+            run.check()
+            time.sleep(RESULT_POLL_SECONDS)
 
     def take(self) -> Iterable[ProverNews]:
         return () if self._job is None else self._job.take()

@@ -38,8 +38,6 @@ def start_tests(stages: Sequence[SpecStage], agenda: Agenda, options: Options) -
     """Start a job for each stage that is due, unless no core is free."""
     due = [stage for stage in stages if stage.is_due(agenda)]
     jobs: dict[SpecStage, Job[StageResult]] = {}
-    if agenda.proof.is_running:  # It may make the first stage unnecessary.
-        due.reverse()
     for rank, stage in enumerate(due if due and has_free_core(options.run) else (), start=1):
         # A job does not reserve a core, so that a worker can take the place of this process while it waits.
         work = partial(_work, stage, agenda, options, rank * NICENESS_STEP)

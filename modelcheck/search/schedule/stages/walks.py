@@ -21,6 +21,8 @@ from oneleader.modelcheck.semantics.properties import FAILURE
 
 LARGE_CLUSTER_DEPTH = 12
 """A brief search of a large cluster rarely gets deeper, so it would only delay a longer run."""
+PROOF_HEAD_START_SECONDS = 1.0
+"""By then, most proofs from a known invariant have either failed, or made the walks unnecessary."""
 TIME_SHARE = 0.25
 """The most of the user's remaining time that the walks may take from the searches."""
 
@@ -29,6 +31,7 @@ def take_walks(agenda: Agenda, options: Options) -> tuple[()]:
     """Walk within and beyond the bounds, unless a proof covers that, and note the findings in `agenda.walks`."""
     request, walks = agenda.request, agenda.walks
     assert request.walks is not None
+    agenda.proof.give_head_start(PROOF_HEAD_START_SECONDS, options.run)
     agenda.take_proofs()
     is_proved = agenda.proof.watch(agenda.list_unproved_walks())
     share = TIME_SHARE if any(entry.is_open for entry in agenda.record.entries) else 1.0
