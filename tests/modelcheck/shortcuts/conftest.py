@@ -19,6 +19,7 @@ def check(monkeypatch, tmp_path, quickly_compiled):
     set_budgets(monkeypatch, walk_steps=1_000, witness_walk_steps=1_000)
     monkeypatch.setattr(budgets, "SMALL_ABSTRACT_STAYS_STATES", 0)
     monkeypatch.setattr(stays, "MANY_PROCESSES", 1)
+    monkeypatch.setattr(stays, "ABSTRACTED_PROCESSES", 1)
 
     def check(text, *options):
         (tmp_path / "spec.elect").write_text(text, encoding="utf-8")
