@@ -81,11 +81,14 @@ def search_cluster(protocol: Protocol, check: Check, run: RunContext, cpu_second
     return cluster in list_safe_clusters(verdicts)
 
 
-def prove_sizes(protocol: Protocol, sizes: Sequence[int], run: RunContext, search_seconds: float) -> set[Counts]:
+def prove_sizes(
+    protocol: Protocol, sizes: Sequence[int], run: RunContext, search_seconds: float, *, is_optional: bool = False
+) -> set[Counts]:
     """Return the sizes for which all safety properties are proved, now or by an earlier command.
 
     The fixed `sizes` are tried if any number fails. Known invariants are always tried, and `search_seconds` is
-    the CPU time for finding another one.
+    the CPU time for finding another one. If the proof `is_optional`, one about data gets only the first half of that
+    time, which belongs to the search over sorted runs. The later searches rarely succeed in the other half.
 
     Raises:
         SafetyViolationError: The prover has found a violation.
@@ -99,7 +102,9 @@ def prove_sizes(protocol: Protocol, sizes: Sequence[int], run: RunContext, searc
             proved |= _prove(protocol, (FIRST_SIZE, None), run, 0.0 if is_about_data else search_seconds)
         has_prospect = FIRST_SIZE in proved or is_about_data or not is_unlimited
         if None not in proved and not proved.issuperset(sizes) and has_prospect:
-            proved |= _prove(protocol, sorted({*sizes, FIRST_SIZE} if is_unlimited else sizes), run, search_seconds)
+            fixed = sorted({*sizes, FIRST_SIZE} if is_unlimited else sizes)
+            is_brief = is_optional and is_about_data and search_seconds > 0
+            proved |= _prove(protocol, fixed, run.within_cpu(search_seconds / 2) if is_brief else run, search_seconds)
     return {expand_size(protocol, size) for size in ([None] if None in proved else proved)}
 
 

@@ -258,7 +258,8 @@ def _collect(
     findings = _Findings(checked=frozenset(checked), standard=frozenset(standard))
     run.report("proving the safety properties")
     seconds = _choose_proof_seconds(subject, findings, candidates)
-    proved = prove_sizes(subject, _list_proof_sizes(subject, candidates), run.quiet(), seconds)
+    is_optional = all(map(findings.may_start, candidates.checks)) and findings.is_safe(first)
+    proved = prove_sizes(subject, _list_proof_sizes(subject, candidates), run.quiet(), seconds, is_optional=is_optional)
     findings = replace(findings, proved=frozenset(proved))
     for cluster in candidates.checks:
         if not findings.is_safe(cluster) and cluster not in (first, *known.tried) and search(subject, cluster, brief):
