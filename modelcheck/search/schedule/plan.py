@@ -51,15 +51,15 @@ def _select_first_costly_cluster(agenda: Agenda) -> Iterator[Task]:
 
 
 def _select_cheap_clusters(agenda: Agenda) -> list[Task]:
-    """Return the small clusters. Once the first is decided, add those that a proof has spared their safety search."""
+    """Return the small clusters. Once the costly ones are decided, add the large clusters whose safety is proved."""
     examples = _select_examples(agenda)
     small = _select_every_small_cluster(agenda)
     small = [task for task in small if task in examples or max(task.model.sizes) < SMALL_SIZE]
     is_open = agenda.walks.stalls or any(task.is_costly and task.entry.is_open for task in small)
-    return small if is_open else [*small, *filter(_is_spared_its_search, examples)]
+    return small if is_open else [*small, *filter(_is_large_and_proved, examples)]
 
 
-def _is_spared_its_search(task: Task) -> bool:
+def _is_large_and_proved(task: Task) -> bool:
     return task.entry.is_proved and not task.is_small_cluster and task.request.prover is not None
 
 
@@ -255,7 +255,7 @@ BUDGETED_SEARCH = replace(EXACT_SEARCH, applies=_may_spend_budget)
 """Only this finds the run of 40 steps in `consul_lock_delay`. Without a budget, `COMPLETION` has the same search."""
 LIVENESS = LivenessStage("liveness", liveness.check_or_test, lambda task, _: task.entry.is_safe)
 NEXT_LIVENESS = replace(LIVENESS, applies=_is_next)
-PROVED_LIVENESS = replace(LIVENESS, applies=lambda task, claim: _is_spared_its_search(task) and _is_ready(task, claim))
+PROVED_LIVENESS = replace(LIVENESS, applies=lambda task, claim: _is_large_and_proved(task) and _is_ready(task, claim))
 SMALL_LIVENESS = replace(LIVENESS, applies=_precedes_large_searches)
 BUDGETED_LIVENESS = (replace(SMALL_LIVENESS, cpu_seconds=60), replace(EARLY_LIVENESS, applies=_is_early_and_single))
 REQUESTED_LIVENESS = replace(LIVENESS, applies=_precedes_safety, cpu_seconds=60)

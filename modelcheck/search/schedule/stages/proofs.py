@@ -35,7 +35,7 @@ def is_hard(agenda: Agenda) -> bool:
 
 
 def may_try_known_invariants(agenda: Agenda) -> bool:
-    """Return whether such a proof could save time. It cannot while all searches are over at once."""
+    """Return whether a proof could save time, which it cannot if every search so far has been quick."""
     is_costly = any(task.is_costly for task in agenda.tasks)
     has_run = agenda.walks.within is not None or agenda.is_refuted_by_stall
     return is_costly and agenda.request.prover is not None and not has_run and bool(_list_subjects(agenda))

@@ -154,7 +154,7 @@ def run_timely(text):
     return [result for result, _ in iter_timely_results(protocol, targets, Options())]
 
 
-# Every follower is told to take over. With five nodes, the old leader's vote is not enough for any of them.
+# The leader sends `take_over` to every follower. With five nodes, the old leader's vote is not enough for any of them.
 DRAINING = f"""{edit_production()}
 input drain() if role == leader and backers != {{self}}:
     broadcast take_over(term)
