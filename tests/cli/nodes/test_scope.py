@@ -45,7 +45,7 @@ QUORUMS = {
 
 @pytest.fixture
 def without_proofs(monkeypatch):
-    monkeypatch.setattr(scoping, "prove_sizes", lambda *_: set())
+    monkeypatch.setattr(scoping, "prove_sizes", lambda *_, **__: set())
 
 
 def generate(text, tmp_path, **options):
