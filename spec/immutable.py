@@ -4,8 +4,7 @@
 Here only the constructor is compiled, on its first use, and the classes share the code of the other methods.
 """
 
-from __future__ import annotations
-
+from annotationlib import Format, get_annotations
 from collections.abc import Callable
 from dataclasses import KW_ONLY, MISSING, Field, FrozenInstanceError, dataclass, field, fields, is_dataclass
 from operator import attrgetter
@@ -60,7 +59,7 @@ def _needs_standard_constructor(cls: type) -> bool:
     inherited = getattr(cls, "__dataclass_fields__", {}).values()
     return (
         hasattr(cls, "__post_init__")
-        or any(annotation in (KW_ONLY, "KW_ONLY") for annotation in cls.__annotations__.values())
+        or KW_ONLY in get_annotations(cls, format=Format.FORWARDREF).values()
         or any(
             item.default_factory is not MISSING or item.kw_only is True or not item.init or item.hash is not None
             for item in (*declared, *inherited)

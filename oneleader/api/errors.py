@@ -1,8 +1,7 @@
 """The exceptions of the API, and the validation that raises them."""
 
-from __future__ import annotations
-
 import inspect
+from annotationlib import Format
 from collections.abc import Callable
 from functools import wraps
 from threading import Event
@@ -111,7 +110,7 @@ def require_child_processes() -> None:
 
 def public[**P, R](function: Callable[P, R]) -> Callable[P, R]:
     """Make a function of the API reject arguments of the wrong type, and convert the exceptions of the core."""
-    signature = inspect.signature(function)
+    signature = inspect.signature(function, annotation_format=Format.STRING)
 
     @wraps(function)
     def call(*args: P.args, **kwargs: P.kwargs) -> R:

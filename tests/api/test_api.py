@@ -8,6 +8,7 @@ import re
 import shutil
 import subprocess
 import sys
+from annotationlib import Format
 
 import pytest
 
@@ -44,7 +45,7 @@ def test_public_name_is_documented(name):
     assert inspect.getdoc(value)
     assert f"`{name}" in REFERENCE
     if inspect.isfunction(value):
-        parameters = list(inspect.signature(value).parameters)
+        parameters = list(inspect.signature(value, annotation_format=Format.STRING).parameters)
         assert all(f"    {parameter}: " in inspect.getdoc(value) for parameter in parameters)
         internal = re.findall(r"(\w+): .* Only the command line uses this", inspect.getdoc(value))
         public = [parameter for parameter in parameters if parameter not in internal]

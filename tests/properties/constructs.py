@@ -4,12 +4,12 @@ The names are derived from the classes of the syntax tree and of the typed form,
 A construct is a class, a member of an enumeration, or an optional field that is set.
 """
 
-from __future__ import annotations
-
+from annotationlib import ForwardRef
 from collections.abc import Iterator
 from dataclasses import fields, is_dataclass
 from enum import Enum
 from functools import cache
+from typing import get_args
 
 from oneleader.spec import fairness, syntax, types
 from oneleader.spec import protocol as ir
@@ -65,8 +65,14 @@ def _name_options(cls: type) -> dict[str, str]:
         field.name: f"{cls.__name__}.{field.name}"
         for field in fields(cls)
         if cls.__module__ != syntax.__name__ and field.compare
-        if not field.default or field.type == "bool" or field.type.endswith("| None")
+        if not field.default or field.type is bool or _is_optional(field.type)
     }
+
+
+def _is_optional(annotation: object) -> bool:
+    if isinstance(annotation, ForwardRef):
+        return annotation.__forward_arg__.endswith("| None")
+    return type(None) in get_args(annotation)
 
 
 def _name_quorum(protocol: ir.Protocol) -> Iterator[str]:
