@@ -1,13 +1,12 @@
 """Run a job once per time slot, however many replicas call it."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import functools
 import inspect
 import logging
 import time
+from annotationlib import Format
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, tzinfo
@@ -183,7 +182,8 @@ class Once(SharedContext[Claim]):
     def __call__(self, job: Callable[..., Any]) -> Callable[..., Any]:
         if inspect.isgeneratorfunction(job) or inspect.isasyncgenfunction(job):
             raise TypeError(f"the job {self.name!r} is a generator, whose body would run after the claim has ended")
-        signature = inspect.signature(job)
+        # The job's annotations may name types that are imported only for the type checker.
+        signature = inspect.signature(job, annotation_format=Format.FORWARDREF)
         visible = signature.replace(parameters=[each for each in signature.parameters.values() if each.name != "claim"])
         takes_claim = "claim" in signature.parameters
         if self._guarantee == "exactly-once" and not takes_claim:

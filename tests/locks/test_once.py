@@ -1,7 +1,5 @@
 """`oneleader.Once`: its three guarantees, clock skew and the removal of old claims."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import inspect
@@ -51,6 +49,14 @@ def test_concurrent_calls_run_job_once(store: Store, name: str, guarantee: str) 
     with ThreadPoolExecutor(5) as pool:
         assert [result for result in pool.map(job, range(5)) if result is not None] == [(NOON, True)]
     assert list(inspect.signature(job).parameters) == ["number"]
+
+
+def test_job_may_name_a_type_that_only_the_type_checker_imports(store: Store, name: str) -> None:
+    @Once(store.url, name, per="1h", at=NOON)
+    def job(claim: Claim) -> Unimported:  # noqa: F821
+        return claim.slot
+
+    assert job() == NOON
 
 
 def test_async_decorator_and_block_share_claims(store: Store, name: str) -> None:
