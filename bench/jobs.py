@@ -1,7 +1,5 @@
 """Measure how long each of the four jobs takes, on `production` and on a typical edit of it."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 import tempfile

@@ -11,8 +11,6 @@ safe is therefore safe, and exceeds the formula by at most four ticks. `rounded`
 formula, and the command fails unless the checker's result equals it. All options are in seconds.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections.abc import Iterator, Sequence

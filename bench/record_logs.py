@@ -1,7 +1,5 @@
 """Record the ordinary logs of real clusters on loopback, under injected faults."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

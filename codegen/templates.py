@@ -1,7 +1,5 @@
 """The Jinja environment and the filters for generated files."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from jinja2 import Environment, PackageLoader, StrictUndefined

@@ -4,8 +4,6 @@ It has its own name and its own copy of the runtime, as a generated package does
 pip would delete that file when it upgrades or removes either distribution.
 """
 
-from __future__ import annotations
-
 import ast
 import io
 import re

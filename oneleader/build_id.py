@@ -3,8 +3,6 @@
 A version number is not enough: two builds with the same version can encode a spec differently. Files written by this
 very build can be compared byte for byte with what it produces now. Files written by any other build cannot."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 from collections.abc import Mapping

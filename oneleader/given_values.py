@@ -1,7 +1,5 @@
 """Choose the values of a spec's `given` constants for a cluster that has no configuration file."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from oneleader.modelcheck.semantics.initial_states import (

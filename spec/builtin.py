@@ -1,7 +1,5 @@
 """Look up the built-in specs by name."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from difflib import get_close_matches

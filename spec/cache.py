@@ -1,7 +1,5 @@
 """Locate the on-disk cache for expensive artifacts, such as compiled models and parser tables."""
 
-from __future__ import annotations
-
 import os
 import sys
 import tempfile

@@ -9,8 +9,6 @@ A spec may have a name of its own that is spelled like a part. Rewritten express
 such as `promised:round`, which no spec can spell.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from oneleader.spec.immutable import immutable

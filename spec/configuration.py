@@ -1,7 +1,5 @@
 """Describe what is checked as one value, which combines the spec, a row of a check and the command line."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from oneleader.spec.fairness import Fairness

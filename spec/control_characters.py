@@ -4,8 +4,6 @@ A spec's descriptions, comments and file name may contain any character. The spe
 certificates depend on its exact text; they are replaced on output.
 """
 
-from __future__ import annotations
-
 import re
 
 CONTROL_CHARACTERS = re.compile(

@@ -1,7 +1,5 @@
 """Errors and warnings about a spec, with source locations and hints."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from difflib import get_close_matches

@@ -1,7 +1,5 @@
 """Compare the declarations of two specs by their tokens, because this version may be unable to parse a baseline."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise

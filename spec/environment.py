@@ -6,8 +6,6 @@ instead of code in each of them. The reference semantics implements the same ste
 against it. See `spec.lowering.clocks` for time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 from enum import Enum
 

@@ -1,7 +1,5 @@
 """The fairness assumptions that a `fairness:` declaration can make."""
 
-from __future__ import annotations
-
 from dataclasses import field
 from enum import Enum
 

@@ -1,7 +1,5 @@
 """A finite instance of a protocol, with fixed process counts, bounds, network and faults, to explore or export."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import field
 from functools import cached_property

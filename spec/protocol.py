@@ -8,8 +8,6 @@ parameter, a `let` or a quantified variable) has an identity that is unique with
 shadowing. A "kind" is a process type, such as `node`.
 """
 
-from __future__ import annotations
-
 from dataclasses import field, replace
 from enum import Enum
 from typing import assert_never

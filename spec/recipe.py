@@ -4,8 +4,6 @@ A recipe is the file `recipes/NAME.diff`. Its first line describes it, and each 
 `recipes/NAME.toml`, if it exists, has the settings that the recipe needs in a cluster of three.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from functools import cache
 from pathlib import Path

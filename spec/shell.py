@@ -1,7 +1,5 @@
 """Write file names into the commands that the output suggests."""
 
-from __future__ import annotations
-
 import shlex
 from os import PathLike, fspath
 

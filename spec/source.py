@@ -1,7 +1,5 @@
 """The text of a spec or another input file, and locations within it."""
 
-from __future__ import annotations
-
 import errno
 import hashlib
 import re

@@ -3,8 +3,6 @@
 Every node records its source span. An "item" is a top-level declaration.
 """
 
-from __future__ import annotations
-
 from dataclasses import field
 
 from oneleader.spec.immutable import immutable

@@ -1,7 +1,5 @@
 """The template for a new spec: a complete leader election that is short enough to read in one sitting."""
 
-from __future__ import annotations
-
 import keyword
 import re
 from pathlib import Path

@@ -3,8 +3,6 @@
 The functions that take any `root` work on both the syntax tree and the typed representation, and on tuples of nodes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import fields, is_dataclass, replace
 from itertools import chain

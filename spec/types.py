@@ -5,8 +5,6 @@ or a process (its index within its kind), `None` for `none`, and `frozenset[int]
 tuple with one entry for each process of the key type.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from math import prod
 from typing import Any, TypeGuard, assert_never

@@ -1,7 +1,5 @@
 """The C compiler, for tests that compile models."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.search.no_compiler import has_compiler

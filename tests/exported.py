@@ -1,7 +1,5 @@
 """Small protocols that between them use every construct of the language, to hold the exporters against."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from oneleader.modelcheck.search.models import build_models

@@ -1,7 +1,5 @@
 """A spec that takes the place of `production_members`, with a message and a durable variable of its own."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from oneleader.spec.builtin import list_builtin_specs

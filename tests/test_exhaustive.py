@@ -1,7 +1,5 @@
 """No `match` passes over a new kind of expression, statement, type, fault or step in silence."""
 
-from __future__ import annotations
-
 import ast
 from collections import Counter
 from collections.abc import Iterator

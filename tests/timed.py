@@ -1,7 +1,5 @@
 """Small timed protocols that together use every timing construct, for comparing the back ends."""
 
-from __future__ import annotations
-
 WATCH = """
 protocol watch
 process node:

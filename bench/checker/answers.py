@@ -10,8 +10,6 @@ for 3, 4 and 5 nodes. With `--proved`, the cache starts with the proof of an ear
 with `--checked`, with its check.
 """
 
-from __future__ import annotations
-
 import argparse
 import re
 import sys

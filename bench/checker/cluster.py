@@ -5,8 +5,6 @@
 Requires Ray and Linux. The Ray cluster runs locally.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import statistics

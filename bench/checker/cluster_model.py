@@ -1,7 +1,5 @@
 """A cost model that predicts the CPU time of a search with several workers from that of one."""
 
-from __future__ import annotations
-
 import math
 
 import msgspec

@@ -5,8 +5,6 @@
 One thread searches each model twice: in memory, and with a tenth of the memory that its packed states need.
 """
 
-from __future__ import annotations
-
 import argparse
 import statistics
 import sys

@@ -6,8 +6,6 @@ The logs repeat a recording of a real five-node cluster with PreVote, each time 
 events in a CPU minute and within 1 GB, with time that grows linearly.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import lzma

@@ -5,8 +5,6 @@
 Each search is a whole `oneleader check` command, including the compilation of its model.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

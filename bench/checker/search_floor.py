@@ -6,8 +6,6 @@ One loop only generates and checks the successors of every state. The other only
 table that already has its final size. No tuning of the search's own logic can make it faster than the two together.
 """
 
-from __future__ import annotations
-
 import argparse
 import ctypes
 import statistics

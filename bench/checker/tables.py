@@ -7,8 +7,6 @@ which takes hours. Both checkouts run each command in turn, on one core and with
 a status differs, if a cell is weaker, or if a command takes over 10% more CPU time on all specs together.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -6,8 +6,6 @@ In each round, one of three nodes sends a message to the others, which answer. A
 one with a busy input never does. The goal is at most 1.2 times the memory for ten times the input.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

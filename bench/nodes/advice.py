@@ -1,7 +1,5 @@
 """Run real nodes with the timers that `compare` recommends, under the pauses and the delays that it was given."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import contextlib

@@ -1,7 +1,5 @@
 """Run the example applications on real nodes through kills, hand-overs and reboots, and count what goes wrong."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import os

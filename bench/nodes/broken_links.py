@@ -7,8 +7,6 @@ Requires root, iproute2, nftables and `etcd`. Each member runs in its own networ
 parallel, one fault at a time. Every member is polled about every 15 ms for whether it considers itself leader.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import subprocess

@@ -11,8 +11,6 @@ while. An undisturbed control cluster runs equally long, to reveal elections tha
 Debian packages etcd as `etcd-server`. A trial takes about 3 s, and the whole benchmark about 40 minutes.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json

@@ -1,7 +1,5 @@
 """Format the results of `bench.nodes.failover` as tables, and evaluate its goals."""
 
-from __future__ import annotations
-
 import re
 import statistics
 from collections.abc import Iterator, Sequence

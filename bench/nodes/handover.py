@@ -6,8 +6,6 @@ Three real processes run on loopback. Each keeps its events in memory, with the 
 used. Nobody polls them during the hand-over. The trial with the median duration is shown.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import itertools

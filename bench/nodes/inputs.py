@@ -1,7 +1,5 @@
 """Measure leadership and failover while every node takes as many durable inputs as it accepts."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import contextlib

@@ -3,8 +3,6 @@
 Each write raises the version by one, so the versions fix the order of the operations, and no search is needed.
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Iterable

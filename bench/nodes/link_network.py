@@ -1,7 +1,5 @@
 """A network of three members in separate Linux network namespaces, with links that can fail in one direction."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

@@ -5,8 +5,6 @@
 The libraries take turns on the same server, so that the load on the machine affects both alike. Requires Linux.
 """
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import logging

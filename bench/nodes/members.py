@@ -1,7 +1,5 @@
 """Run Oneleader and etcd clusters as real processes on loopback, and query their members for the leader."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

@@ -6,8 +6,6 @@ Three real processes of the recipe `preferred` run on loopback. Each records whe
 if a fault causes more changes than its goal allows, or if the leadership does not return.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import itertools

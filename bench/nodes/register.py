@@ -1,7 +1,5 @@
 """Measure sequential writes to `production_register` on loopback, beside etcd if that is installed."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import contextlib

@@ -1,7 +1,5 @@
 """Check that real nodes of `production_register` stay linearizable through kills, pauses, hand-overs and lost disks."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import math

@@ -1,7 +1,5 @@
 """Take the recipe `preferred` through `compare`, `check` and `report`, and test the report's figures on real nodes."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json

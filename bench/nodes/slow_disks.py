@@ -8,8 +8,6 @@ although Go programs bypass the C library. The leader is then terminated, so tha
 round, every cluster is started afresh, and only one runs at a time. The whole benchmark takes about 30 minutes.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json

@@ -3,8 +3,6 @@
 The leader is killed, paused, terminated or cut off from all followers, or its connections are broken repeatedly.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import signal

@@ -6,8 +6,6 @@ The specs are in bench/specs/ported/. The header of each gives its source and it
 other tools are in bench/prover/ported.toml.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

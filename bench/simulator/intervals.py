@@ -6,8 +6,6 @@ For each setting, `--parts` batches of 30 windows are simulated. The estimate fr
 The table shows how many intervals, each computed from a few batches, contain it.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import sys

@@ -12,8 +12,6 @@ closed form for the first (`closed_form`). The only approximation here is that t
 at independent, uniform times. This is exact in the first round and nearly so later.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

@@ -5,8 +5,6 @@
 Each fault in `encoding_check.toml` changes one line of the encoder. It is applied in memory, in a process of its own.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import sys

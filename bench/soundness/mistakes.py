@@ -8,8 +8,6 @@ the declaration that contains the mutation. A mutant that ran out of time needs 
 a surviving mutant has no explanation, or if an explanation no longer has a surviving mutant.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

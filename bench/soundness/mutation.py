@@ -1,7 +1,5 @@
 """Mutate the product's functions in memory, for mutation testing."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 from collections.abc import Iterator, Sequence

@@ -5,8 +5,6 @@
 Each fault in `regressions.toml` is applied to its own copy of the repository, in which the tests of its area then run.
 """
 
-from __future__ import annotations
-
 import argparse
 import re
 import shutil

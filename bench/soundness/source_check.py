@@ -5,8 +5,6 @@
 Each fault in `source_check.toml` replaces some text in `spec/`. It is applied in memory, one at a time.
 """
 
-from __future__ import annotations
-
 import argparse
 import cProfile
 import sys

@@ -3,8 +3,6 @@
 python -m bench.soundness.source_check_cost [--runs 5] [--document]
 """
 
-from __future__ import annotations
-
 import argparse
 import statistics
 import sys

@@ -5,8 +5,6 @@
 Each fault in `verdict_checks.toml` is applied to a copy of the source, so that it also affects child processes.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -9,8 +9,6 @@ Kubernetes and Consul are the test suite's fakes, written from the documented AP
 fast, so a client can rely on only a tenth of the lease that it requests.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import random

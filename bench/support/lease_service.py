@@ -6,8 +6,6 @@ After it loses the lease, it sends a few more writes, like a careless service th
 is one line to the store (`bench.support.lease_store`), which acknowledges it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import ctypes

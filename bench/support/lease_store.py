@@ -1,7 +1,5 @@
 """A store that checks the fencing tokens of writes and records which writes it accepted and rejected."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from dataclasses import dataclass, field

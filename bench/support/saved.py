@@ -1,7 +1,5 @@
 """Store the measurements of several specs in one file, so that some can be repeated while the rest are kept."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from pathlib import Path
 from typing import Protocol

@@ -1,7 +1,5 @@
 """Run standalone coordination servers on loopback, for benchmarks and tests."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

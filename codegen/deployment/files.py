@@ -1,7 +1,5 @@
 """Render the deployment files for a wheel from templates. Users are expected to edit them."""
 
-from __future__ import annotations
-
 import json
 import re
 import textwrap

@@ -4,8 +4,6 @@ The templates and emitters already follow that style, with two exceptions that a
 imports, and long lines.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Iterator, Sequence
 

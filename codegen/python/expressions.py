@@ -1,7 +1,5 @@
 """Translate expressions of the spec language to Python."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Name and generate the functions of a generated module."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

@@ -1,7 +1,5 @@
 """Find the variables that a spec keeps only for its properties."""
 
-from __future__ import annotations
-
 from oneleader.spec import protocol as ir
 from oneleader.spec.traversal import find_reads, list_bodies, list_operands, list_statements
 

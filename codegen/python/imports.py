@@ -1,7 +1,5 @@
 """Sort a module's imports as isort and ruff do, and remove the unused ones."""
 
-from __future__ import annotations
-
 import ast
 import re
 import sys

@@ -1,7 +1,5 @@
 """Load a generated package from memory, for tests and simulation."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager

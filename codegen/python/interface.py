@@ -1,7 +1,5 @@
 """Generate the classes that give the inputs and outputs of a protocol their Python types."""
 
-from __future__ import annotations
-
 import keyword
 from collections.abc import Iterator
 from typing import assert_never

@@ -4,8 +4,6 @@ The input is a single line with one space around each operator, as the rest of t
 of generated code is supported, so a long line must not contain a lambda, a slice or a comment.
 """
 
-from __future__ import annotations
-
 import re
 
 LINE_COLUMNS = 120

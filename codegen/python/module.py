@@ -1,7 +1,5 @@
 """Generate the Python modules of a protocol: one for its messages, and one with the steps of each process type."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace

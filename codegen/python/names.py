@@ -1,7 +1,5 @@
 """Choose identifiers for generated Python. Names from the spec are kept unless they would collide."""
 
-from __future__ import annotations
-
 import builtins
 import keyword
 from collections.abc import Collection

@@ -1,7 +1,5 @@
 """Assemble the files of the Python package for a protocol."""
 
-from __future__ import annotations
-
 from oneleader.codegen.python.canonical import format_module
 from oneleader.codegen.python.interface import has_register, render_inputs, render_outputs
 from oneleader.codegen.python.module import Module, generate_modules

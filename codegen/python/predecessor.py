@@ -1,7 +1,5 @@
 """Generate the module that describes the spec being replaced: its names, its messages and its state migration."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 

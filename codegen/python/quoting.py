@@ -1,7 +1,5 @@
 """Quote lines of the spec as the docstrings of the code that is generated from them."""
 
-from __future__ import annotations
-
 from pathlib import PurePath
 from textwrap import fill
 

@@ -1,7 +1,5 @@
 """Copy a subpackage of Oneleader into another package. The build of `lite/` imports this without any dependency."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

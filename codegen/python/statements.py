@@ -1,7 +1,5 @@
 """Translate statements of the spec language to Python. The generated code calls the current step `now`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from oneleader.codegen.python.expressions import (

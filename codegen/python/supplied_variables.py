@@ -1,7 +1,5 @@
 """Find the durable variables whose values only the application supplies."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from oneleader.codegen.python.history_variables import find_history_variables

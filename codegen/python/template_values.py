@@ -1,7 +1,5 @@
 """The variables of the package templates. Any code in them is already formatted as text."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import field
 

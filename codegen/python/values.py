@@ -1,7 +1,5 @@
 """Translate the types and values of the spec language to Python."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import assert_never
 

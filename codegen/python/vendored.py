@@ -1,7 +1,5 @@
 """Vendor the runtime into a generated package, so that the package does not depend on Oneleader."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Build a reproducible wheel from a generated package: the same input always yields the same bytes."""
 
-from __future__ import annotations
-
 import base64
 import csv
 import hashlib

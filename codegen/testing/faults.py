@@ -1,7 +1,5 @@
 """Determine the faults that generated tests may inject, which are only those that the spec allows."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from oneleader.spec.environment import (

@@ -1,7 +1,5 @@
 """Render the test suite of a generated package from templates. The tests do not depend on Oneleader."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Translate the types of the spec language to the source of Hypothesis strategies."""
 
-from __future__ import annotations
-
 from typing import assert_never
 
 from oneleader.codegen.python.values import format_literal

@@ -10,8 +10,6 @@ message blocks neither a link nor a tick, so all other steps stay enabled. Their
 same. The leadership history is omitted too, unless a property reads it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 

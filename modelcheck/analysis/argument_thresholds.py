@@ -4,8 +4,6 @@ The constants divide the numbers into intervals. If an argument and its copies m
 the lowest number of its interval changes the outcome of no comparison, in a handler or in a property.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from itertools import product
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Limit the work of a static analysis. If an analysis gives up, the search runs without its reduction."""
 
-from __future__ import annotations
-
 import math
 import time
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ renumbering them turns each run into another run, and preserves every property. 
 and must not move a value across a *threshold*: a literal that it meets, or the end of a range that it is stored in.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator
 from typing import assert_never

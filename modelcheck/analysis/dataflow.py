@@ -1,7 +1,5 @@
 """Backward dataflow analysis over bit sets, with a worklist."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 

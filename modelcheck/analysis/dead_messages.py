@@ -15,8 +15,6 @@ The analysis runs before the search. If it is too expensive, no message is consi
 the search has more states.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter, defaultdict
 from collections.abc import Iterator

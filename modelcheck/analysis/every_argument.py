@@ -15,8 +15,6 @@ There is no answer if a link overflows, if the budget runs out, or if a token is
 The argument assumes nothing about the caps or the representatives. A poor choice can only cost an answer.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress

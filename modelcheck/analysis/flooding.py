@@ -36,8 +36,6 @@ A violation, a witness or a covered line of the flooded model may rely on a mess
 them is ever reported. `tests/properties/test_flooding.py` tests the claim on random protocols.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.reductions import steps_commute

@@ -11,8 +11,6 @@ The result includes every real behaviour, so a local state that is not found is 
 may not be reachable. See Cormac Flanagan and Shaz Qadeer, "Thread-modular model checking", SPIN 2003.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace

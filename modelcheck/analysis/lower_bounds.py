@@ -1,7 +1,5 @@
 """Derive a smaller model from a row of a check, for a command that wants an early result."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from oneleader.spec.protocol import Protocol, Row

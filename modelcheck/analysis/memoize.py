@@ -4,8 +4,6 @@ The dead-message analysis runs a handler for every local state and message, but 
 three values. All inputs that agree on those share one result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 

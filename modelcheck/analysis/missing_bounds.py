@@ -1,7 +1,5 @@
 """Say which lines of a spec's checks lack the bound that an E0501 asks for."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace

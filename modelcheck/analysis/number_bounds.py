@@ -16,8 +16,6 @@ The bounds on arguments are inferred once, from the whole spec. A model that kee
 through `derive_caps`, so it never lacks a call of the checked model.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace

@@ -4,8 +4,6 @@ The result is either `UNKNOWN`, or the value that the reference semantics comput
 parts. The evaluation is sound but incomplete: it may return `UNKNOWN` for an expression whose value is determined.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final, NamedTuple, assert_never
 

@@ -4,8 +4,6 @@ A `nat` is tracked exactly only up to `AbstractPath.exact_up_to`, and by default
 `UNKNOWN` too. An unknown condition can go either way, and an unknown receiver can be any process.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import assert_never
 

@@ -3,8 +3,6 @@
 A premise is the left side of an `implies`, the `A` of `not A or B`, or a set comprehension that `forall` ranges over.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial, reduce

@@ -3,8 +3,6 @@
 Partial-order reduction uses this to limit the combinations of local states on which it evaluates the property.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import islice

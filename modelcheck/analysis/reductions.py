@@ -3,8 +3,6 @@
 Each reduction can be disabled by name, and a verdict lists those that were active.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections import defaultdict

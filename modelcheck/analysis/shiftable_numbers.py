@@ -13,8 +13,6 @@ terms.
 Numbers that flow into each other or are compared must shift together. Such a group is called an *epoch*.
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Collection, Sequence

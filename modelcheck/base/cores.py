@@ -1,7 +1,5 @@
 """Count the cores that this process may use. In a container, `os.cpu_count` is the host's count."""
 
-from __future__ import annotations
-
 import math
 import os
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Limit work by its CPU time, so that a busy or suspended machine gives the same answer as an idle one."""
 
-from __future__ import annotations
-
 import math
 import os
 import time

@@ -1,7 +1,5 @@
 """Limit the CPU time of native code that holds the GIL and cannot be interrupted, by running it in a forked process."""
 
-from __future__ import annotations
-
 import ctypes
 import os
 import signal

@@ -1,7 +1,5 @@
 """The process pool that the prover, mutation testing, the simulator and the tuner share."""
 
-from __future__ import annotations
-
 import os
 import signal
 from collections import deque

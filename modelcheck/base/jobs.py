@@ -3,8 +3,6 @@
 A job starts no thread in its parent, which can therefore fork again. It ends with its block or with its parent.
 """
 
-from __future__ import annotations
-
 import os
 import pickle
 import signal

@@ -1,7 +1,5 @@
 """Determine how much memory a search can use without being killed by the operating system."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import suppress

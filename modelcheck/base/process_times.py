@@ -1,7 +1,5 @@
 """Read the CPU time of another process from the C library, which needs no /proc."""
 
-from __future__ import annotations
-
 import ctypes
 import time
 from functools import cache

@@ -1,7 +1,5 @@
 """Connect to an existing Ray cluster, or start a private one that is confined to this machine."""
 
-from __future__ import annotations
-
 import logging
 import os
 import sys

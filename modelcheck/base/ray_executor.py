@@ -1,7 +1,5 @@
 """Run independent jobs as Ray tasks. Ray schedules them, and retries them if a worker is lost."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future

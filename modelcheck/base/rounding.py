@@ -4,8 +4,6 @@ A stored certificate or report may come from Python 3.11, whose `sum` does not c
 that is halfway between two printed values can therefore be rounded up in it, and down when it is verified.
 """
 
-from __future__ import annotations
-
 import re
 
 

@@ -4,8 +4,6 @@ A context is an immutable value that is passed explicitly, so calls in different
 cooperative: loops call `check`, and blocking work goes through `wait` or `call_native`.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import threading

@@ -3,8 +3,6 @@
 The tables of strategies are in `decide` and `proof`. For the many questions of a check, see `search.schedule`.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import time

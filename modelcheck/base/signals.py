@@ -3,8 +3,6 @@
 Time limits and cancellation do not use signals; see `modelcheck.base.run`.
 """
 
-from __future__ import annotations
-
 import signal
 import sys
 from collections.abc import Callable, Iterator

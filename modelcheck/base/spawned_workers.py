@@ -3,8 +3,6 @@
 The `spawn` method of `multiprocessing` would run the caller's main script again, and that may have no `__main__` guard.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -4,8 +4,6 @@ A forked child inherits every lock that another thread holds, and nothing ever r
 hold no lock that a child needs. Nothing is known about any other thread, whether or not it is a daemon.
 """
 
-from __future__ import annotations
-
 import sys
 import threading
 import warnings

@@ -1,7 +1,5 @@
 """Plain-text building blocks that the summaries of `check` and `prove` share."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections.abc import Iterable, Iterator, Sequence

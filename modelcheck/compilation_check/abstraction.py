@@ -4,8 +4,6 @@ The map from states to abstract states is derived from the difference between th
 analysis that justified it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Sequence
 
 from oneleader.modelcheck.compilation_check.comparison import (

@@ -1,7 +1,5 @@
 """Check that the bounds which `analysis.number_bounds` has inferred leave out no step of a run."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.analysis.number_bounds import derive_caps
 from oneleader.modelcheck.semantics.model import Model, State, Successor
 from oneleader.modelcheck.source_check.result import report_mismatch

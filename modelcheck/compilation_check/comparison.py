@@ -5,8 +5,6 @@ returns their features, such as the branches that their steps take. A state with
 is a preferred origin of further states.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence

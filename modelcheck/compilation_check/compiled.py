@@ -1,7 +1,5 @@
 """What the comparisons of all compiled models share: packing states, and matching their successors."""
 
-from __future__ import annotations
-
 import sys
 from array import array
 from collections.abc import Iterable, Iterator, Sequence

@@ -4,8 +4,6 @@ For a random assignment, a searched one must equal it after renumbering the comp
 processes. Random runs with the original and the renumbered values must then take the same branches.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from heapq import nlargest

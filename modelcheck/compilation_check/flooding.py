@@ -4,8 +4,6 @@ Each sampled state is flooded before the compiled code sees it. That code must s
 state and cover its successors, which tests the argument in `analysis.flooding` together with the other reductions.
 """
 
-from __future__ import annotations
-
 from oneleader.modelcheck.compilation_check.compiled import join_words
 from oneleader.modelcheck.compilation_check.partial_order import PartialOrderComparison
 from oneleader.modelcheck.native.bindings.engine import Explorer, Words

@@ -4,8 +4,6 @@ A stored state must report the hits of every state that it represents. Each succ
 the stored state or by one of its successors. `native.partial_order` defines these terms.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from operator import le

@@ -4,8 +4,6 @@ A state and its representative must have the same property values, and successor
 makes them bisimilar, so it covers the generated code together with every reduction that only merges states.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from itertools import islice

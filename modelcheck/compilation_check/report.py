@@ -1,7 +1,5 @@
 """Report a difference from the reference semantics, with the option that avoids it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Request the compilation check of a model on which a verdict may rely. `source_check.pending` decides when it runs."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Hashable, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Draw states of a model that are well-formed and within its bounds, but not necessarily reachable."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import chain
 from random import Random

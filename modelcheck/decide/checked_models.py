@@ -1,7 +1,5 @@
 """Prove only the safety properties, as an alternative to searching some sizes."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Derive the checks that look for a violation at the sizes of a proof, and beyond those of the spec."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import replace

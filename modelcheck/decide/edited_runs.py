@@ -3,8 +3,6 @@
 A replay is a real run of the edited spec, so it does not matter whose counterexample it was.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from contextlib import suppress

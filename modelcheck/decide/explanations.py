@@ -3,8 +3,6 @@
 A violation shows that the spec is wrong, so the searches for one come before the counterexample to induction.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from oneleader.modelcheck.base import budgets

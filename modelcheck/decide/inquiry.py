@@ -5,8 +5,6 @@ A step is one method, such as the cheap search or the proof from a stored invari
 job, and registers it with `Inquiry.cleanup`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field

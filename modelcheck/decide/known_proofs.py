@@ -1,7 +1,5 @@
 """Keep what the prover has established about a spec under its own network and faults, for all later commands."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

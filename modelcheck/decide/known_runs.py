@@ -4,8 +4,6 @@ No key depends on the version of Oneleader, because every run is replayed before
 a change of its comments. The entry of a file outlasts any edit, after which `edited_runs` replays its events.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Collection, Iterator

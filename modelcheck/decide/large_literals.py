@@ -4,8 +4,6 @@ No check reaches such a number. The spec is therefore checked with the large lit
 run is then repeated on the real spec with its numbers raised. Only that second run counts as a counterexample.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial

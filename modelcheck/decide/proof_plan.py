@@ -5,8 +5,6 @@ only then runs the spec's larger checks. The steps of the prover are in `proof.p
 between them. The safety proof and the explanation have their own tables, in `proof.induction` and `explanations`.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Sequence

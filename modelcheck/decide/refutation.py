@@ -1,7 +1,5 @@
 """Look for a violation with the model checker, under the assumptions of a proof and with its sizes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace

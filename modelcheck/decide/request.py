@@ -1,7 +1,5 @@
 """Define what a command asks about a spec, and who receives the results before the answer."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Write a violation as a trace file, and confirm that such a file refutes a spec."""
 
-from __future__ import annotations
-
 import json
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The plans that answer a request with the model checker. No other module starts its runner for a verdict."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Decide one model of a row with limits of the caller's, for a command that compares the figures of its searches."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ The author notes the questions for which there was no time, and keeps nothing of
 limit, and leaves out the same questions.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Iterable

@@ -1,7 +1,5 @@
 """The plans that take only the timely runs, for a command that shows their conditions or their times."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 

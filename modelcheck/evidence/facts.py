@@ -1,7 +1,5 @@
 """Define the facts that the engines return. Each names a property, a scope and the method that has established it."""
 
-from __future__ import annotations
-
 from dataclasses import field
 from enum import Enum, auto
 

@@ -1,7 +1,5 @@
 """Keep the facts about one spec, pass them on to later commands, and judge them in the table."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from types import MappingProxyType
 from typing import assert_never

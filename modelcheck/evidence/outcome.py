@@ -1,7 +1,5 @@
 """Define the limits, progress reports and outcomes that all search engines share."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import field
 from enum import Enum

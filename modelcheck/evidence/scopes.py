@@ -3,8 +3,6 @@
 This is trusted code: if it accepts a fact about another system, a false property may hold.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from dataclasses import replace
 

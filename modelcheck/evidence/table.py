@@ -3,8 +3,6 @@
 Only the ledger fills it. No command has another rule for judging evidence, or for choosing its exit status.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from enum import Enum

@@ -4,8 +4,6 @@ This engine is tested against `modelcheck.fault_tolerance.reference`. Each store
 class, so a scenario is checked under every renaming of its processes.
 """
 
-from __future__ import annotations
-
 import time
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace

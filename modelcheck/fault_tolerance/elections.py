@@ -3,8 +3,6 @@
 This module shares no code with the engines whose answers `replay` checks with it.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import replace

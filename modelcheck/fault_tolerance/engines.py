@@ -4,8 +4,6 @@ A scenario is answered by a proof, or else by a stored result, a search of all s
 positive answer is then replayed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import field

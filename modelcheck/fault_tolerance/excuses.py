@@ -3,8 +3,6 @@
 Only the application can lead a cluster into such a state, or out of it. Counting them would make every failure fatal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate

@@ -6,8 +6,6 @@ behaviour with `modelcheck.analysis.local_reachability`. If no process leads in 
 never elect. Otherwise the result is inconclusive.
 """
 
-from __future__ import annotations
-
 from oneleader.modelcheck.analysis.local_reachability import AbstractState, may_hold
 from oneleader.modelcheck.analysis.possible_effects import AbstractPath, AnalysisLimitError, evaluate_if_known
 from oneleader.modelcheck.semantics.model import Model, Name, State

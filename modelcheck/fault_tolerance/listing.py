@@ -1,7 +1,5 @@
 """Check that the results of a size leave out no scenario. This shares no code with the enumeration in `scenarios`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import combinations
 

@@ -1,7 +1,5 @@
 """Build the model in which fault scenarios are evaluated."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from oneleader.modelcheck.fault_tolerance.scenarios import is_symmetric

@@ -4,8 +4,6 @@ If a quorum can elect a leader, so can every group that contains it, because the
 that is down restarts first, which leads to another reachable state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ This engine is slow but simple, and the faster engines are tested against it. It
 imposes the scenario on each as `modelcheck.fault_tolerance.scenarios` defines, and searches for a new election.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections import Counter

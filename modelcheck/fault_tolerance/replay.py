@@ -4,8 +4,6 @@ An election must be found when the failure strikes in the initial state. As far 
 then also strikes in states of random runs.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -3,8 +3,6 @@
 A search that finds no election has visited the whole future of its start, so it has also met every such resumption.
 """
 
-from __future__ import annotations
-
 from ctypes import POINTER, byref, c_uint32
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ The scenarios of one size share budgets and samples, so a result can depend on t
 therefore part of its key, and a command gets the same results with and without the cache.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from functools import partial
 from operator import le

@@ -1,7 +1,5 @@
 """Check the liveness properties of a model, dispatching each to its algorithm and to an available engine."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial

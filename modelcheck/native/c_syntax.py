@@ -1,7 +1,5 @@
 """Generate the small pieces of C syntax that the other generators share."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Literal
 

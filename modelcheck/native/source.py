@@ -1,7 +1,5 @@
 """Load the C source files that are bundled with this package, and declare their functions to ctypes."""
 
-from __future__ import annotations
-
 import ctypes
 import re
 from collections.abc import Mapping

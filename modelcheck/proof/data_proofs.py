@@ -1,7 +1,5 @@
 """Prove an election's properties about application data over sorted runs, the fixed sizes first."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import nullcontext, suppress
 from dataclasses import replace

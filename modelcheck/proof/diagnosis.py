@@ -4,8 +4,6 @@ Houdini reduces them to an inductive subset. The properties in that subset are p
 induction for another property then starts from a state that satisfies everything that is known, so it shows a real gap.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace

@@ -4,8 +4,6 @@ The templates first prove the spec without the properties that defeat them. The 
 each size's invariant. It also covers any number of processes, which a stored invariant does only after the fixed sizes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import replace

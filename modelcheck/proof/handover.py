@@ -3,8 +3,6 @@
 The plans in `induction` and `prove` decide when the examination starts. Polling only collects and shows its results.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 import time

@@ -4,8 +4,6 @@
 work. The searches with templates pause at the end of each `Turn`, and continue in the next one.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Iterator

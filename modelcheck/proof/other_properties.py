@@ -1,7 +1,5 @@
 """Prove the remaining properties of a spec if some of its own have kept the proof from succeeding."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from contextlib import suppress
 from dataclasses import replace

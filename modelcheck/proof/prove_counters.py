@@ -12,8 +12,6 @@ If the lemma is false for a counter, each test of that counter is given an arbit
 behaviours, so it is enough for a counter on which safety does not depend.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Describe what a command needs from the prover. All commands follow the same plan, and differ only in this."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from oneleader.modelcheck.base.run import RunContext

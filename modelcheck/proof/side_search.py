@@ -3,8 +3,6 @@
 These are the search for clauses about data, and the search without templates. The plan in `induction` starts them.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import threading

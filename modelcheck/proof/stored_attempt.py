@@ -1,7 +1,5 @@
 """Prove a spec from its stored invariants, or by the search about its data, while its first check runs."""
 
-from __future__ import annotations
-
 import os
 import threading
 import time

@@ -1,7 +1,5 @@
 """Hold what the prover has found out about a spec."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """The part of the summary that explains a liveness result that is unknown because of a bound."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.base.words import format_section, join_words

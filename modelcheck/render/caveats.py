@@ -1,7 +1,5 @@
 """List what a verdict of `check` assumes, the conditions under which it holds, and what it does not cover."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Render a trace as a sequence chart for the terminal, with one lifeline per process and descriptions alongside."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import accumulate, pairwise

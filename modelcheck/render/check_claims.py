@@ -1,7 +1,5 @@
 """List the claims of a `check` that has found no violation within its bounds."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

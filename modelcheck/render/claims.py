@@ -1,7 +1,5 @@
 """State what a verdict claims, in one line for each claim, with the words of the spec's author if there are any."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 

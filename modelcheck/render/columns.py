@@ -1,7 +1,5 @@
 """Group the searches of `check` into columns, one for each combination of sizes, bounds, network and faults."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """State the conditions under which a positive verdict holds. See `modelcheck.liveness.models.needs`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from oneleader.modelcheck.base.words import join_words

@@ -1,7 +1,5 @@
 """Say that a counterexample contradicts the durations that its spec declares."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.traces.durations import Clock, find_contradiction

@@ -1,7 +1,5 @@
 """State the network, the faults and the timing that `check`, `prove` and `upgrade` assume."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace

@@ -3,8 +3,6 @@
 Both outputs are formatted from the same facts, so the short one omits nothing by accident.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from oneleader.modelcheck.base.words import format_section

@@ -1,7 +1,5 @@
 """Say what the random walks of a check have tested, and what a slow check has decided so far."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from oneleader.modelcheck.base.words import join_words

@@ -8,8 +8,6 @@ Clocks are variables too and count ticks (see `spec.lowering.clocks`): `kind_ela
 `kind_paused_for`. If message delays are bounded, each message has an `age` argument.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any, assert_never
 

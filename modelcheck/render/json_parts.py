@@ -4,8 +4,6 @@ Each command's output is a msgspec type, and `docs/schemas/*.schema.json` is gen
 every key. A field is described by its annotation, and a struct by its docstring.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Annotated, Any, Literal
 

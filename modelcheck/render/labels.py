@@ -1,7 +1,5 @@
 """Explain the names in a spec with the descriptions and comments that its author wrote."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 
 from oneleader.modelcheck.base.words import join_words

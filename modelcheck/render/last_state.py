@@ -1,7 +1,5 @@
 """Format the whole last state of a run for the terminal."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.base.words import format_section, format_table

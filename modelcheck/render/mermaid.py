@@ -1,7 +1,5 @@
 """Render a trace as a Mermaid sequence diagram."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.semantics.model import Name, StepKind

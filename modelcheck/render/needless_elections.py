@@ -1,7 +1,5 @@
 """State how often a disturbance has deposed a leader with a working quorum."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.base.words import count, format_section, join_words

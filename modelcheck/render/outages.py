@@ -1,7 +1,5 @@
 """State how long the outages of the timely runs were, and what else those runs have noticed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.base.words import count, join_words

@@ -1,7 +1,5 @@
 """Warn that nothing forbids two leaders at once, and write the property that would."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 

@@ -1,7 +1,5 @@
 """The table of `check --verbose`: the marks of the ledger, with a column for each size and its bounds."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import zip_longest

@@ -1,7 +1,5 @@
 """The detailed text report of a verdict: what was explored, under which assumptions, and with which result."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import assert_never

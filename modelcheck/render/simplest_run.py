@@ -1,7 +1,5 @@
 """Say which faults a violation needs, and how to save the run with the fewest."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Say that a counterexample needs a message that a real restart would have discarded, and name the remedy."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.traces.stale_messages import find_stale_message

@@ -1,7 +1,5 @@
 """State which properties the timely runs have tested, and which they have not."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.base.words import count, join_words

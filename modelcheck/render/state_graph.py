@@ -1,7 +1,5 @@
 """Build the reachable state graph of a small model as a networkx graph, and export it as GraphML or DOT."""
 
-from __future__ import annotations
-
 import io
 from collections.abc import Iterator
 from typing import Any

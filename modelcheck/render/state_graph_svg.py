@@ -1,7 +1,5 @@
 """Render a state graph as SVG, with one layer per BFS depth and the barycenter heuristic to reduce crossings."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from statistics import fmean
 

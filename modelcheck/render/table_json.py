@@ -1,7 +1,5 @@
 """Convert the table of properties against sizes to the JSON that every command with a verdict shares."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """Render a trace as a sequence diagram in a self-contained SVG file."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import assert_never
 

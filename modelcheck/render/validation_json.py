@@ -1,7 +1,5 @@
 """Convert trace validation results to JSON. `docs/schemas/validate-trace.schema.json` describes the format."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any, Literal
 
 from msgspec import UNSET, UnsetType

@@ -1,7 +1,5 @@
 """Convert a verdict to JSON. `docs/schemas/verdict.schema.json` describes the format."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from msgspec import UNSET

@@ -1,7 +1,5 @@
 """Show the table of properties against sizes, as text and as JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import groupby
 

@@ -1,7 +1,5 @@
 """Word a violation for the verdict line of `check` and `prove`."""
 
-from __future__ import annotations
-
 import re
 
 from oneleader.modelcheck.semantics.properties import FAILURE

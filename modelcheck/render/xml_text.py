@@ -1,7 +1,5 @@
 """Escape text for SVG documents."""
 
-from __future__ import annotations
-
 from xml.sax import saxutils
 
 from oneleader.spec.control_characters import replace_controls

@@ -4,8 +4,6 @@ The sizes and the assumptions are those of the trace. The spec supplies what the
 numbers, and the values of new constants.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import chain, product

@@ -4,8 +4,6 @@ An event is a step without its result. Where an edit leaves open which step is m
 that a bug cannot hide behind a wrong guess.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import partial
 from itertools import permutations, product

@@ -4,8 +4,6 @@ A depth-first search follows every reading of the events, and skips those that c
 is therefore a real run of the spec. A run no longer fails only if the search is complete and finds none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from enum import Enum

@@ -1,7 +1,5 @@
 """Replay a saved trace on the reference semantics, rejecting any step or claim that the spec does not support."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable, Iterator

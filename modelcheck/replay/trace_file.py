@@ -4,8 +4,6 @@
 `modelcheck.replay.run` has replayed its steps.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence

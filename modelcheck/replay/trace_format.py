@@ -1,7 +1,5 @@
 """The JSON structure of a trace file, as `msgspec` types that reject unknown fields."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any
 
 import msgspec

@@ -3,8 +3,6 @@
 `modelcheck.replay.trace_file` reads them back.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Parse a scenario: a line with the sizes, and then one step or one condition on each line."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace

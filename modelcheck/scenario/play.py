@@ -3,8 +3,6 @@
 Recovery is tested from the last state. The result is about one run, and says nothing about other calls of the inputs.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

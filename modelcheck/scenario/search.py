@@ -6,8 +6,6 @@ towards a message that such a process receives at once. It keeps only the first 
 processes in the condition, so its result need not be the shortest.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator
 from dataclasses import replace

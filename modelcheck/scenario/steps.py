@@ -1,7 +1,5 @@
 """Parse a step in the words of a chart, and find it among the steps of a state."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator

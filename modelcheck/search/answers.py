@@ -1,7 +1,5 @@
 """Derive the answer for one exploration, and the result of each property, from the outcomes of its searches."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import assert_never

@@ -1,7 +1,5 @@
 """Collect the conditions under which a search has found that a property holds."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from oneleader.modelcheck.base.words import count

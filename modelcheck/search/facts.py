@@ -1,7 +1,5 @@
 """State the model checker's results as facts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from oneleader.modelcheck.evidence.facts import (

@@ -1,7 +1,5 @@
 """Decide when a command may skip the search for a violation, because Oneleader's own tests have already run it."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.search.options import Options
 from oneleader.spec.builtin import is_correct_built_in
 from oneleader.spec.protocol import Protocol

@@ -1,7 +1,5 @@
 """Plan a check: build and describe the model of each of its configurations."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Combine the counts of needless elections, and the hand-overs, that the timely runs have found in several models."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from oneleader.modelcheck.liveness.results import Disturbance, DisturbanceCount, Handover, TimelyResult

@@ -4,8 +4,6 @@ That engine explores a few thousand states a second, without reductions, so it w
 limits count states, so that the verdict is the same on every machine. A time limit or `--engine python` replaces them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from oneleader import format_install_command

@@ -1,7 +1,5 @@
 """Define the settings of a check."""
 
-from __future__ import annotations
-
 import typing
 from dataclasses import replace
 from enum import Enum

@@ -1,7 +1,5 @@
 """Combine the outages that the timely runs have measured in several models."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import replace

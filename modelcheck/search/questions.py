@@ -1,7 +1,5 @@
 """Define what a command asks the model checker."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from oneleader.modelcheck.base.budgets import SMALL_SIZE

@@ -4,8 +4,6 @@ Only what holds is stored. A result survives a change to the comments or the lay
 location.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -1,7 +1,5 @@
 """Evaluate spec expressions with a tree-walking interpreter, as part of the reference semantics."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import chain, combinations, permutations

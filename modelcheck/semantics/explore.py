@@ -3,8 +3,6 @@
 This explorer uses no reductions. The other engines are tested against it.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -3,8 +3,6 @@
 `modelcheck.semantics.reference` builds the transition relation from these local effects.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple, assert_never
 

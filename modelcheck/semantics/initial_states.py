@@ -1,7 +1,5 @@
 """Enumerate the assignments of the `given` constants that satisfy a spec's assumptions. Each is a separate model."""
 
-from __future__ import annotations
-
 import random
 from bisect import bisect_right
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

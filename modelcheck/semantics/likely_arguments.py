@@ -3,8 +3,6 @@
 The choice is incomplete, so it serves only to find runs. Nothing may be concluded from a run that is not found.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import product
 from random import Random

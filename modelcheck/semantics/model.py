@@ -1,7 +1,5 @@
 """Define models, states and steps. A model is a protocol with fixed sizes, bounds, network and faults."""
 
-from __future__ import annotations
-
 from enum import Enum
 from functools import cached_property, lru_cache
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Describe how fast a deployment is. Only the runs with realistic timing depend on that."""
 
-from __future__ import annotations
-
 from oneleader.spec.immutable import immutable
 
 CLEANUP, CLOCK_DRIFT = 100.0, 0.01

@@ -1,7 +1,5 @@
 """Evaluate safety and reachability properties: the spec's own, and the standard ones for leader election."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import combinations

@@ -1,7 +1,5 @@
 """Draw random values and random runs of the reference semantics. Each caller supplies its own preferences."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from random import Random
 from typing import assert_never

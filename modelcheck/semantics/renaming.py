@@ -5,8 +5,6 @@ behaviours up to renaming. The permutations of a state form its orbit. This modu
 processes. The native engine finds a representative of an orbit more efficiently, and is tested against this module.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from itertools import permutations, product

@@ -3,8 +3,6 @@
 A novelty-guided search collects the steps, so that a few states are enough to cover most handlers.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from itertools import zip_longest
 from typing import NamedTuple, assert_never

@@ -1,7 +1,5 @@
 """Adapt a protocol to the active faults: encode its clocks as variables, and group its properties by fault set."""
 
-from __future__ import annotations
-
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.environment import LOSSES
 from oneleader.spec.lowering.clock_limits import UnsupportedTimingError

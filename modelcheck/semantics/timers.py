@@ -1,7 +1,5 @@
 """List the timers of a process one by one, so that an element of an indexed timer looks like a plain timer."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from oneleader.modelcheck.semantics.model import Model, Name, ProcessState, Step, StepKind

@@ -4,8 +4,6 @@ Arithmetic gives an interval that contains every possible result. A comparison t
 branch, and `Branches.iter_results` takes it both ways. Its results therefore include those of all concrete numbers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import field
 

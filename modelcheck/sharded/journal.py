@@ -4,8 +4,6 @@ A header line names the format. Each following record is either a chunk of a lev
 record: it marks everything before it as synced to disk, and holds the results so far.
 """
 
-from __future__ import annotations
-
 import fcntl
 import json
 import os

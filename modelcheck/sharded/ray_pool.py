@@ -1,7 +1,5 @@
 """Run the workers of a search as Ray actors, which exchange batches through Ray's object store."""
 
-from __future__ import annotations
-
 import errno
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence

@@ -5,8 +5,6 @@ Committed levels therefore survive any failure that does not take both a shard a
 the search restarts from scratch or from the `--resume` checkpoint.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from itertools import groupby
 from typing import Any

@@ -4,8 +4,6 @@ The result equals that of a single-table search: no level starts before all work
 and the smallest state is chosen whenever several violate or witness a property.
 """
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """The combined results of all shards of a search, level by level."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import reduce
 from operator import or_

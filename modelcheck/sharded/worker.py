@@ -1,7 +1,5 @@
 """A worker that owns one shard of a search and stores replicas of others. It executes one call at a time."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 from dataclasses import replace

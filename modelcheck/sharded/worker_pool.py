@@ -1,7 +1,5 @@
 """The interface of a pool of search workers, and an implementation that uses threads of this process."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from typing import Any, Protocol, Self

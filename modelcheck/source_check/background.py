@@ -1,7 +1,5 @@
 """Run each check of a translation only once, and anticipate such checks in another process. See also `pending`."""
 
-from __future__ import annotations
-
 import json
 import sys
 import threading

@@ -1,7 +1,5 @@
 """Compare a typed form of a spec with its text."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial

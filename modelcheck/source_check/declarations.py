@@ -1,7 +1,5 @@
 """Compare the declarations that have no code: processes, messages, assumptions, clock limits and checks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from fractions import Fraction

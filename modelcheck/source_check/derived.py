@@ -4,8 +4,6 @@ They decide what is checked. For example, `quorums_intersect` applies only to a 
 derived again, from the text or from typed code whose values are compared with the text.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple

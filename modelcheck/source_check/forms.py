@@ -1,7 +1,5 @@
 """Translate the values and states of the text's interpreter to those of a typed form, by the documented names."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from oneleader.modelcheck.semantics import model as typed

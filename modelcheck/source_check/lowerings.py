@@ -1,7 +1,5 @@
 """Check what lowering adds to a typed form, where evaluating the spec's code in sampled states cannot show it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import fields, replace
 from functools import partial, reduce

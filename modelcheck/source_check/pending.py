@@ -4,8 +4,6 @@ The code that relies on a translation calls `require_check`. By default the chec
 it. A caller that may not need the check, because it may find a counterexample, opens `defer_checks` instead.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager

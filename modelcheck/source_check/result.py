@@ -1,7 +1,5 @@
 """The outcomes of a source check."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from oneleader.spec.immutable import immutable

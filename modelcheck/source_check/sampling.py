@@ -1,7 +1,5 @@
 """Draw the states in which a declaration is evaluated. They are well-typed, but need not be reachable."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 from itertools import chain, cycle

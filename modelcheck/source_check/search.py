@@ -14,8 +14,6 @@ combinations of outcomes, as a coverage-guided fuzzer does.
 All limits count work and not time, so every run compares the same states.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import chain

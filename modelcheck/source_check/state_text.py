@@ -1,7 +1,5 @@
 """Describe a state of the reference semantics in the report of a difference."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.semantics.model import Model, State, link_order, packet_order

@@ -1,7 +1,5 @@
 """Evaluate one declaration in both ways: by its text, and by a typed form with the reference semantics."""
 
-from __future__ import annotations
-
 import sys
 from abc import ABC, abstractmethod
 from collections import abc

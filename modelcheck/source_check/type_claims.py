@@ -4,8 +4,6 @@ The reference semantics ignores the type of an expression, so a comparison of va
 The back ends rely on it to choose a representation, and to omit range checks.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from typing import assert_never

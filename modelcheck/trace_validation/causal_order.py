@@ -3,8 +3,6 @@
 Each step follows the earlier steps of its process and the sending of the message that it receives.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Iterator

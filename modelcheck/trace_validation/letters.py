@@ -1,7 +1,5 @@
 """The messages that a replay has sent. A *letter* is one transmitted message, identified by its sender and a number."""
 
-from __future__ import annotations
-
 from bisect import bisect_right, insort
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Evaluate the steps of a single process with the reference semantics, memoized because runs repeat their states."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Merge the recorded steps of all nodes into one trace, with the messages in flight."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.semantics.handlers import EventEffect, on_packet, on_request, on_start, on_timeout
 from oneleader.modelcheck.semantics.model import Link, Model, Name, Packet, State, Step, StepKind, Successor
 from oneleader.modelcheck.semantics.reference import process_at_first, process_state

@@ -1,7 +1,5 @@
 """Explain a rejected step: what was recorded, what the model expected, and which steps led up to it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

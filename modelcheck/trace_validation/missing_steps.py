@@ -5,8 +5,6 @@ at most one unrecorded step follows its last line. The evidence is the state it 
 others receive. Any step of the model that explains both is accepted, and none is inferred without such evidence.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import deque
 from collections.abc import Iterator

@@ -5,8 +5,6 @@ variables have their initial values, and its timers are not armed. A start with 
 the switching action.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any

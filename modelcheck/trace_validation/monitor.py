@@ -1,7 +1,5 @@
 """A runtime monitor that validates the steps of a whole cluster one at a time, in the order in which they occur."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Shrink a monitored run that violates a property to a short counterexample, by delta debugging."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace

@@ -3,8 +3,6 @@
 A message may arrive at any later time, and a rejection may cite any earlier step, so nothing can be forgotten.
 """
 
-from __future__ import annotations
-
 import pickle
 import tempfile
 import zlib

@@ -4,8 +4,6 @@ A file belongs to one process. Each of its runs has a header line followed by on
 leave the last line of a run incomplete. Blank lines are ignored.
 """
 
-from __future__ import annotations
-
 import re
 from codecs import BOM_UTF8
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence

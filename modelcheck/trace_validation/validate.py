@@ -4,8 +4,6 @@ Steps are replayed in causal order, which exists unless a message was received b
 used. A step is therefore rejected only if all steps that causally precede it were accepted.
 """
 
-from __future__ import annotations
-
 from collections import deque
 
 from oneleader.modelcheck.semantics.model import Model, Name

@@ -1,7 +1,5 @@
 """Reassemble records and lists for display. A state stores them flattened; see `spec.compound`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import groupby
 

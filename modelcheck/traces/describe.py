@@ -1,7 +1,5 @@
 """Convert a trace into a `TraceDescription`, the format-independent description that the trace renderers share."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from enum import Enum

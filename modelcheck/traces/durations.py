@@ -4,8 +4,6 @@ The steps may happen at any times that keep their order. What is known about the
 zone, as in the analysis of timed automata, and the run is possible in real time until that zone becomes empty.
 """
 
-from __future__ import annotations
-
 import math
 from itertools import chain, product
 

@@ -3,8 +3,6 @@
 An explanation names the responsible subexpressions, the processes involved and the values of the variables read.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import product

@@ -1,7 +1,5 @@
 """Summarize a long counterexample: list the steps of its backward slice, without the periodic traffic."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence

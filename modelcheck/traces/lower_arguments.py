@@ -3,8 +3,6 @@
 A random run passes any number that its bounds allow, and would seem to need those bounds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Show processes under other names than `node1`, `node2` and so on."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import fields, is_dataclass, replace

@@ -5,8 +5,6 @@ Guards and conditions count as uses. As in relevant slicing, a step is also in i
 overwritten: it loses a message, or stops or restarts a timer, that would have changed the value in time.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from itertools import accumulate, chain

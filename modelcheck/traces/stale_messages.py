@@ -1,7 +1,5 @@
 """Find a message in a run that predates its receiver's restart. A real restart would close its connection."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.semantics.model import Packet, StepKind
 from oneleader.modelcheck.semantics.reference import attempt_step
 from oneleader.modelcheck.traces.trace import Trace

@@ -1,7 +1,5 @@
 """Describe the differences between two states as text."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.semantics.model import Model, State

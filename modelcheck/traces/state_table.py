@@ -1,7 +1,5 @@
 """List everything that a state holds, with one row for each variable and one column for each process."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.semantics.model import Model, Name, State

@@ -4,8 +4,6 @@ With a monotonic message set, the result of a handler depends only on its own pr
 local state. Repeat a run that is built from these steps in the reference semantics before showing it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import partial
 from itertools import chain

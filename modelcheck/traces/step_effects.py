@@ -1,7 +1,5 @@
 """Find what a step of a trace reads and writes, and what an event that did not happen would have written."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Describe one step of a trace, or one message, in a line of text."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from oneleader.modelcheck.semantics.model import (

@@ -1,7 +1,5 @@
 """The trace data type: a behaviour of a model from its initial state or from another given state."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator
 from dataclasses import field, replace
 

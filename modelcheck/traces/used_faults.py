@@ -1,7 +1,5 @@
 """Name the kinds of fault that occur in a run. Some of them have no step of their own."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 

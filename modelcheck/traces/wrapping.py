@@ -1,7 +1,5 @@
 """Wrap the descriptions of steps to a width."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from textwrap import wrap

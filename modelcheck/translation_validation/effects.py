@@ -1,7 +1,5 @@
 """The symbolic side effects of a generated step function: sent messages, timer operations and runtime errors."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Build the proof obligations for every event of a process type, over arbitrary states and arguments."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 

@@ -4,8 +4,6 @@ A value is either one from `modelcheck.proof.trusted.encode.values`, where proce
 membership predicates, or one of a few Python-only values.
 """
 
-from __future__ import annotations
-
 import ast
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence

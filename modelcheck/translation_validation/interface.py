@@ -1,7 +1,5 @@
 """Check that the typed classes of a generated package only pass values between an application and the runtime."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Mapping
 

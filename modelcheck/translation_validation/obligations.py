@@ -1,7 +1,5 @@
 """Build the goals that make generated Python equivalent to the spec, one for each thing that could differ."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Mapping
 

@@ -1,7 +1,5 @@
 """Symbolic semantics of the operators, attributes, subscripts and built-in functions in generated Python."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Sequence
 

@@ -1,7 +1,5 @@
 """Check the structure of a generated package: its set of files, its import-time code and its entry point."""
 
-from __future__ import annotations
-
 import ast
 import io
 import tokenize

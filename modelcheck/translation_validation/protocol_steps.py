@@ -1,7 +1,5 @@
 """Compute the symbolic effect of a step according to the spec, for comparison with generated Python."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 

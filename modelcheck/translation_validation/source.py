@@ -1,7 +1,5 @@
 """Parse a generated module into its functions, classes, constants and imports, rejecting unsupported syntax."""
 
-from __future__ import annotations
-
 import ast
 import builtins
 from collections.abc import Iterator, Mapping

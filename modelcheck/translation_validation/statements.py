@@ -1,7 +1,5 @@
 """Execute generated functions symbolically on all paths at once, guarding each effect with its path condition."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

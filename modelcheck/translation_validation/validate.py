@@ -6,8 +6,6 @@ state, send the same messages in the same order to each receiver, and report the
 The validator shares no code with the generator. It trusts Python and `runtime.protocol.steps`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 

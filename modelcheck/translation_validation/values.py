@@ -4,8 +4,6 @@ Python's distinctions are preserved. A process is not a singleton set, an option
 mutable set is not a frozen one.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Check the declarative parts of generated Python syntactically: its classes, imports and process description."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, assert_never

@@ -4,8 +4,6 @@ The application may call any input of the spec that a node runs, or none. In par
 after a restart. If the election of a leader needs an input, the result names it.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress

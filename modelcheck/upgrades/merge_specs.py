@@ -1,7 +1,5 @@
 """Prepare the declarations of two specs for merging, by renaming those of the old spec that conflict."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any

@@ -5,8 +5,6 @@ upgrade is therefore a restart that keeps the durable state. Liveness after faul
 because no node restarts then. Messages that were in flight before an upgrade remain in flight.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import astuple, replace
 from itertools import islice

@@ -5,8 +5,6 @@ bounded search refutes are dropped, and the rest seed the invariant search. None
 the final proof is about the mixed cluster's own spec.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

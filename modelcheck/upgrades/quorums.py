@@ -4,8 +4,6 @@ An upgrade is checked for a small cluster, but two definitions of `quorum` may f
 example, a majority meets every quorum of nodes with one or two votes each, unless there are five nodes or more.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import combinations

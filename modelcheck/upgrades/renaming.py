@@ -1,7 +1,5 @@
 """Rename identifiers in a spec's syntax tree, so that it can be merged with another spec."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import field, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Find the records and lists in a spec's syntax tree, and the names by which the spec can spell their parts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import field
 from typing import assert_never

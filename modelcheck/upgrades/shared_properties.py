@@ -6,8 +6,6 @@ may differ only in such names, because its parts need not correspond otherwise. 
 required only while all processes run its spec.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Name the limits on clocks, delays and pauses that an upgrade check takes from the spec being switched to."""
 
-from __future__ import annotations
-
 from oneleader.spec.analysis.upgrade import SpecChange
 from oneleader.spec.formatting.show import show_duration
 from oneleader.spec.protocol import Timing

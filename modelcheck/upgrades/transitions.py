@@ -1,7 +1,5 @@
 """Generate the spec declarations by which a process switches from one spec to the other."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from enum import Enum
 from typing import assert_never

@@ -3,8 +3,6 @@
 The search of an upgrade is often affordable only for a cluster that is too small to show a bug.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple

@@ -8,8 +8,6 @@
 The functions never print and never exit. A violated or undecided property is a result, not an exception. Only the
 names in `__all__` are public; the submodules are shared with the command line and can change in any release."""
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Find out quickly whether a spec yields a package whose nodes start, before any search or proof."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

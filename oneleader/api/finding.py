@@ -1,7 +1,5 @@
 """Find the shortest run to a state."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from threading import Event

@@ -1,7 +1,5 @@
 """Find out whether a node can be generated from a spec."""
 
-from __future__ import annotations
-
 from oneleader.spec.protocol import Protocol
 
 

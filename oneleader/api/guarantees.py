@@ -3,8 +3,6 @@
 The prover checks a spec's obligations for them, but only a generated node runs the protocols that give them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from enum import Enum

@@ -1,7 +1,5 @@
 """Read specs from files and strings."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from os import PathLike
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Prove a spec's safety properties without bounds."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Collection, Sequence

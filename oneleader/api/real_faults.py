@@ -3,8 +3,6 @@
 The text itself is rewritten, because the prover and the source check read it. All other declarations keep their lines.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Verify a proof certificate."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import replace
 from os import PathLike

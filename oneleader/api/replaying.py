@@ -1,7 +1,5 @@
 """Use a saved counterexample as a regression test, or play a written scenario."""
 
-from __future__ import annotations
-
 from os import PathLike
 from pathlib import Path
 from typing import Any, assert_never

@@ -1,7 +1,5 @@
 """The types that the results of the API have in common."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Find the cluster sizes at which the safety properties of a spec hold, with the prover or with the model checker."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ A cluster needs the standard safety properties with restarts, lost messages and 
 also needs the spec's own safety properties. The others take the best evidence for those that a brief attempt reaches.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Check a spec briefly for a command that must not pass a bug, above all before a node is built from it."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """`oneleader completion`: print a shell completion script."""
 
-from __future__ import annotations
-
 from click.shell_completion import BashComplete, get_completion_class
 
 from oneleader.cli.main import app

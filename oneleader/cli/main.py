@@ -4,8 +4,6 @@ Each command has a class of options and a module. Both are imported only when th
 every command fast.
 """
 
-from __future__ import annotations
-
 import atexit
 import gc
 import os

@@ -1,7 +1,5 @@
 """Keep leases and claims alive from one background thread per process, which runs only while it is needed."""
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import contextlib

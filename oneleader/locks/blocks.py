@@ -1,7 +1,5 @@
 """Match each exit of a shared context manager to the block that it ends."""
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

@@ -3,8 +3,6 @@
 Until all are claimed, none counts as used, so a call that is skipped or interrupted withdraws those that it has.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Callable, Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """Claim one slot of a job, renew the claim while the job runs, and record the outcome."""
 
-from __future__ import annotations
-
 import logging
 import time
 from collections.abc import Awaitable, Callable

@@ -17,8 +17,6 @@ keep out every call except one with another digest.
 The value of `key` is claimed as `JOB:key:DIGEST`, so that it is never mistaken for the arguments of another call.
 """
 
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import functools

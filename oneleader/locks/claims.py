@@ -6,8 +6,6 @@ milliseconds since the Unix epoch. `now` and expiry times are Unix times on the 
 A client rewrites the whole record, so one of the previous release drops any field that is added.
 """
 
-from __future__ import annotations
-
 import secrets
 from enum import Enum, auto
 

@@ -3,8 +3,6 @@
 While it waits, a signal has its default effect, as on `flock`. While the command runs, it is forwarded, as by `tini`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import logging
 import math

@@ -1,7 +1,5 @@
 """The durations that `Lock` and `Once` accept."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from oneleader.runtime.configuration.durations import DurationError, parse_duration

@@ -1,7 +1,5 @@
 """State that belongs to one process. It notices a fork by the process ID, because uWSGI runs no fork hooks."""
 
-from __future__ import annotations
-
 import ctypes
 import os
 import sys

@@ -1,7 +1,5 @@
 """Run a function whenever a lock is held, as `Lock.lead` does."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

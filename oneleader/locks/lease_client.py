@@ -7,8 +7,6 @@ Switching threads costs more than a request to Redis. A thread that uses Redis o
 itself, and trusts it for as long as the generated client would. That client takes over if the block lasts.
 """
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import logging

@@ -1,7 +1,5 @@
 """A distributed lock with a fencing token, for threads and for asyncio."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

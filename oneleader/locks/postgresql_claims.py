@@ -1,7 +1,5 @@
 """The claims of a job in PostgreSQL."""
 
-from __future__ import annotations
-
 from oneleader.runtime.coordination.common.records import Snapshot
 from oneleader.runtime.coordination.drivers.postgresql_session import COMMIT_DURABLY, NOW_MICROSECONDS, Session, Table
 

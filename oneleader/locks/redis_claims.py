@@ -1,7 +1,5 @@
 """The claims of a job in a single Redis server."""
 
-from __future__ import annotations
-
 from oneleader.runtime.coordination.common.records import Snapshot
 from oneleader.runtime.coordination.drivers.redis_server import MICROSECONDS_PER_SECOND, Endpoint, Server
 from oneleader.runtime.coordination.service import UnavailableError

@@ -7,8 +7,6 @@ Python has no public way to tell these apart, least of all through `contextmanag
 bytecode. That changes between versions, so the module tests itself on first use.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import dis

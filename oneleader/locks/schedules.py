@@ -1,7 +1,5 @@
 """Divide time into the slots of a job. A slot is identified by its start."""
 
-from __future__ import annotations
-
 import hashlib
 import itertools
 from dataclasses import dataclass

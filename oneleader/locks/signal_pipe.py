@@ -1,7 +1,5 @@
 """A channel to which a signal handler writes, and which ignores the handlers that forked children have inherited."""
 
-from __future__ import annotations
-
 import _socket
 import os
 import socket

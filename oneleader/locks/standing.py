@@ -4,8 +4,6 @@ A server that is starting may refuse valid credentials, as Kubernetes does until
 the same as for wrong ones, so only the client's history tells them apart.
 """
 
-from __future__ import annotations
-
 import functools
 import time
 from collections.abc import Hashable

@@ -7,8 +7,6 @@ call. `faulthandler` has neither limit. It writes a traceback to a pipe when the
 watches that pipe. A Python handler is added only to raise `SystemExit` in a block of the main thread.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import ctypes

@@ -4,8 +4,6 @@ After a failover, the job's connection may lead to a host that never answers, wh
 the new primary. That thread therefore checks that the job's session still exists, and breaks the connection if not.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

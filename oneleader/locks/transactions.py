@@ -7,8 +7,6 @@ changed the job's row since its snapshot, and neither can it if the job has swit
 claim is then bound to the transaction's ID before the commit, so that its outcome decides that of the slot.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import math

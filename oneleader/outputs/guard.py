@@ -1,7 +1,5 @@
 """Decide whether a command may write to a path. It may replace or delete only what Oneleader wrote."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -4,8 +4,6 @@ A file gets a seal if its format allows that. The others are recognized by their
 earlier releases. Only a receipt shows that such a file has not been edited.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """End a file with a comment that has its checksum, so that a later command can tell whether someone has edited it."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 

@@ -1,7 +1,5 @@
 """Recognize the metadata files that operating systems leave in directories, such as `.DS_Store`."""
 
-from __future__ import annotations
-
 from pathlib import PurePath
 
 NAMES = {".ds_store", ".localized", "icon\r", "thumbs.db", "ehthumbs.db", "desktop.ini", ".directory"}

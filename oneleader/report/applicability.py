@@ -1,7 +1,5 @@
 """Decide whether the result for a property applies to a particular cluster."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 

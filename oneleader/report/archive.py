@@ -4,8 +4,6 @@ Packing is reproducible. Archives are untrusted: extraction writes only regular 
 that the caller created, and it limits their number and total size.
 """
 
-from __future__ import annotations
-
 import io
 import lzma
 import re

@@ -1,7 +1,5 @@
 """Describe the spec's assumptions about its environment, and the trusted computing base of each result."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.liveness.models.fair_actions import is_promised

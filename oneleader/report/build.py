@@ -1,7 +1,5 @@
 """Assemble the `Report` value from the results that `collect` gathered."""
 
-from __future__ import annotations
-
 import hashlib
 import shlex
 from collections.abc import Iterator, Mapping

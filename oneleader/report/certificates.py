@@ -1,7 +1,5 @@
 """Obtain a report's certificate, either by running the prover or by rechecking the one in a received report."""
 
-from __future__ import annotations
-
 import math
 import tempfile
 import time

@@ -1,7 +1,5 @@
 """Compare a spec with its baseline: an earlier version, or the built-in spec that it most resembles."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Sequence
 from difflib import SequenceMatcher

@@ -4,8 +4,6 @@ The checks follow a plan without CPU budgets. The cheap search for a violation h
 that it finds, which a reader replays. `earlier_checks` says which results of `check` a report may take.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace

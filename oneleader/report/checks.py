@@ -1,7 +1,5 @@
 """Summarize a spec's checks for a report: what was explored, and which lines of the spec were covered."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.evidence.outcome import Status
 from oneleader.modelcheck.render.report import format_exploration
 from oneleader.modelcheck.search.answers import describe_tested

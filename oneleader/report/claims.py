@@ -3,8 +3,6 @@
 Each claim states what was proved or checked, for which sizes, under which network and faults, and within which bounds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import groupby

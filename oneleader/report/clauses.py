@@ -4,8 +4,6 @@ The counterexample starts in an unreachable state that satisfies all other claus
 one of them, or a property is false in it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial

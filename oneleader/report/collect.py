@@ -4,8 +4,6 @@ Writing and verifying a report share this code. When a report is verified, its e
 proof search runs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import field
 from functools import partial

@@ -1,7 +1,5 @@
 """Find out how many crashes the clusters of a report tolerate, with the engines and the limits of `compare`."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial

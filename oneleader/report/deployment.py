@@ -1,7 +1,5 @@
 """Say for each setting of the author's node configuration how far the results cover it."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 

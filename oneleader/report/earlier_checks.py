@@ -4,8 +4,6 @@ If the safety of a large model is proved, a report shows no statistics of it, an
 same way as `check`. A result without conditions then has the same effect on the report, whoever has computed it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """State what the author has added to a baseline, which is usually the reason for a review."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.liveness.models.bounded_response_model import has_stricter_timing, list_omitted_causes

@@ -1,7 +1,5 @@
 """Turn the deployment that the author describes into the inputs of the checks, and its figures into a section."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING

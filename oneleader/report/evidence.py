@@ -1,7 +1,5 @@
 """The results about a spec, before they are put into words. A report claims nothing beyond this evidence."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from functools import cached_property

@@ -4,8 +4,6 @@ The searches go over rounds of the reference semantics. In a round, one process 
 messages arrive in the order in which they were sent. Their budgets count steps, so the result is reproducible.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Collection, Iterator, Sequence
 from functools import cache

@@ -1,7 +1,5 @@
 """State the guarantees that the runtime adds to a spec: one leader at a time, and rejoining after a lost disk."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from typing import TYPE_CHECKING

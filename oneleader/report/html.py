@@ -4,8 +4,6 @@ All content comes from the `Report` value and a wording, which are both embedded
 therefore render the page again and detect edits.
 """
 
-from __future__ import annotations
-
 import base64
 import re
 from collections import Counter

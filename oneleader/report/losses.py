@@ -1,7 +1,5 @@
 """Name the guarantees of the runtime that a spec has lost, which are the cost of a change that a reviewer must see."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 

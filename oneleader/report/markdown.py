@@ -3,8 +3,6 @@
 Text from a spec is escaped, so that it is never interpreted as Markdown or HTML.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import assert_never

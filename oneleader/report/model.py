@@ -1,7 +1,5 @@
 """The data model of a report: all of its content, independent of the presentation."""
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import Annotated, Final, Literal
 

@@ -1,7 +1,5 @@
 """Run mutation testing for a report, and select example traces for killed and surviving mutants."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import islice

@@ -3,8 +3,6 @@
 Only the keys of `NodeSettings` are ever copied, so addresses, paths, URLs and credentials cannot reach a report.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Split the author's notes into the paragraphs that a report shows."""
 
-from __future__ import annotations
-
 import re
 
 PARAGRAPH_BREAK = re.compile(r"\n\s*\n|\n(?=[ \t]*(?:[-*]|[0-9]+\.) )")

@@ -1,7 +1,5 @@
 """Convert the results of the slower, optional analyses into report sections."""
 
-from __future__ import annotations
-
 import importlib.util
 from collections.abc import Callable, Iterator
 from dataclasses import replace

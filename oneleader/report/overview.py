@@ -1,7 +1,5 @@
 """Condense the table of properties against cluster sizes into the few rows with which a report starts."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Sequence
 

@@ -1,7 +1,5 @@
 """Print a report page to PDF with an installed headless browser."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """State sizes, networks and faults for the sentences of a report."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from oneleader.modelcheck.liveness.models.needs import Need

@@ -3,8 +3,6 @@
 Anyone who rechecks the certificate can therefore confirm everything that the report says about the proof.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Describe the result of each property, which is the mark of its weakest cell in the table."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from typing import NamedTuple, assert_never
 

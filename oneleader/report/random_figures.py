@@ -1,7 +1,5 @@
 """Decide which figures for a deployment another build may have drawn differently, and by how much."""
 
-from __future__ import annotations
-
 import re
 
 from msgspec.structs import replace

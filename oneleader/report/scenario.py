@@ -1,7 +1,5 @@
 """Lay out an example run as a sequence chart."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Say how much work a report includes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from oneleader.report.evidence import Evidence

@@ -1,7 +1,5 @@
 """Describe what a report is about: a spec, its constants and a configuration. Every section takes them from here."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ A reviewer gets a short form of each assumption and gap. The author, who knows t
 the assumptions, and for the gaps that every report has.
 """
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Iterable, Iterator
 

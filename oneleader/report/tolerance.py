@@ -4,8 +4,6 @@ The rows about quorums follow from their definition alone. Whether the remaining
 from the analysis of `compare`, and from the proofs and checks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import combinations
 

@@ -7,8 +7,6 @@ report's own list of requested sections.
 A solver is free to choose its examples, and another build may explore a different number of states or find other runs,
 so those details are named as unverified if they differ. Everything else must agree."""
 
-from __future__ import annotations
-
 import base64
 import binascii
 import hashlib

@@ -4,8 +4,6 @@ A report holds its claims as data. Their words and the page's templates form a *
 rewording a sentence changes nothing for the reports that exist.
 """
 
-from __future__ import annotations
-
 import string
 import tomllib
 from collections.abc import Iterator, Mapping

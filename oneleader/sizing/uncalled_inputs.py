@@ -1,7 +1,5 @@
 """Say which inputs the trials of `compare` and `tune` leave out, because no random argument would be typical."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.spec.protocol import OnInput, Protocol

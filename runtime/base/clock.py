@@ -1,7 +1,5 @@
 """The clock interface that a process needs from an event loop. Both asyncio and the simulated loop implement it."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from typing import Any, Protocol

@@ -1,7 +1,5 @@
 """Let code find the block that it runs in, without importing whatever can cancel that block."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextvars import ContextVar
 from typing import Protocol

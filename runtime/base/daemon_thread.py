@@ -1,7 +1,5 @@
 """Run calls that may hang, such as disk writes, in a daemon thread that blocks neither the loop nor process exit."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import threading

@@ -1,7 +1,5 @@
 """Make what was written to a file survive a power failure."""
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import os

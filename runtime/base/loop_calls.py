@@ -1,7 +1,5 @@
 """Run a call from any thread in the event loop that owns an object."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import functools

@@ -4,8 +4,6 @@ The background loop needs a real thread. As a greenlet, it would stop renewing w
 greenlet would see it as its own running event loop.
 """
 
-from __future__ import annotations
-
 import _socket
 import _thread
 import asyncio

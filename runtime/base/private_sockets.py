@@ -1,7 +1,5 @@
 """Close a node's sockets in forked children, which would keep its ports and connections open after its death."""
 
-from __future__ import annotations
-
 import os
 import socket
 

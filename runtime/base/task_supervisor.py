@@ -1,7 +1,5 @@
 """Keep a node's background tasks running, and report those that are not."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import math

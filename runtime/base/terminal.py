@@ -1,7 +1,5 @@
 """Print the messages of a node's commands."""
 
-from __future__ import annotations
-
 import shutil
 import textwrap
 from typing import TextIO

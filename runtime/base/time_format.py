@@ -1,7 +1,5 @@
 """Format times and durations for logs and responses."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 

@@ -4,8 +4,6 @@ A block may swallow its cancellation, or keep the event loop so busy that it is 
 therefore a thread, and nothing in the process can intercept its exit.
 """
 
-from __future__ import annotations
-
 import contextlib
 import logging
 import os

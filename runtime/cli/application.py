@@ -1,7 +1,5 @@
 """The `input`, `watch` and `progress` subcommands of a generated package."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import os

@@ -1,7 +1,5 @@
 """Parse the command line of a generated package."""
 
-from __future__ import annotations
-
 import argparse
 from datetime import timedelta
 from pathlib import Path

@@ -5,8 +5,6 @@ node. Renewal keeps the key, which may exist only on its node, so just one file,
 replaced.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -1,7 +1,5 @@
 """Implement `--check`, which validates a node's configuration and environment without running the node."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

@@ -4,8 +4,6 @@
 leader, and `python -m PACKAGE certificates node.toml` creates certificates.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import logging

@@ -1,7 +1,5 @@
 """The `read` and `write` subcommands of a generated package whose spec has a register."""
 
-from __future__ import annotations
-
 import argparse
 import os
 from typing import Any, Final

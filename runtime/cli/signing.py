@@ -3,8 +3,6 @@
 This module needs `cryptography`. The rest of the runtime does not, and imports it only to create certificates.
 """
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Follow the expiry of a watched token, because a paused node cannot report that it has lost its leadership."""
 
-from __future__ import annotations
-
 import math
 import select
 import socket

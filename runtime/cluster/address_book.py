@@ -3,8 +3,6 @@
 Addresses are not part of the protocol. Nodes gossip and persist them, and the last writer wins.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable, Mapping
 from typing import Final

@@ -1,7 +1,5 @@
 """Apply new addresses from `[members]` to a running node. Addresses are not part of a cluster's identity."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Mapping

@@ -3,8 +3,6 @@
 A problem is logged together with its remedy. A node that hosts locks also allows for its peers' `longest-lease`.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping
 from random import Random

@@ -1,7 +1,5 @@
 """Disconnect the nodes that were removed, and keep telling the founders among them (see `runtime.cluster.removals`)."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import Iterator

@@ -13,8 +13,6 @@ A refusal that concerns the members is stored, and counts until that member is c
 only have to be down for a moment, as in a rolling restart, for the others to start again at token 1.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 

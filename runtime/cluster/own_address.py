@@ -1,7 +1,5 @@
 """Detect a host that resolves its own name to a loopback address, as Debian and Ubuntu do by default."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 

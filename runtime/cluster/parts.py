@@ -1,7 +1,5 @@
 """Connect the parts that decide whether a node and its peers may take part. Real and simulated nodes share this."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, assert_never
 

@@ -1,7 +1,5 @@
 """Probe a peer whose connection broke, to tell a dead process from a failed link."""
 
-from __future__ import annotations
-
 import asyncio
 
 from oneleader.runtime.transport.addresses import Address

@@ -1,7 +1,5 @@
 """Find the members that hang. Their connections stay open, and followers otherwise exchange no messages."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Iterable

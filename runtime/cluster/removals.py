@@ -12,8 +12,6 @@ A removed node that has kept its state has forgotten no promise, so it may retur
 about it: it is 0 until the first return, odd after each return, and even after each later removal.
 """
 
-from __future__ import annotations
-
 import contextlib
 import logging
 from collections.abc import Callable, Mapping

@@ -14,8 +14,6 @@ All nodes have to reach the same term, because a candidate might never catch up 
 its own. The first node of the quorum therefore chooses the floor. If two nodes still do, both adopt the higher one.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """Support upgrades from a predecessor spec: migrate its stored state, and talk to nodes that still run it."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Mapping
 from typing import Any

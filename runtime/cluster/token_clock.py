@@ -3,8 +3,6 @@
 All times are in microseconds since the Unix epoch.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 

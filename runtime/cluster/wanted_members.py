@@ -4,8 +4,6 @@ Each list is applied only once, and the list that the node started with is not a
 would undo later changes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable, Mapping

@@ -2,8 +2,6 @@
 
 `parse_duration` defines the one duration grammar that all command-line options and configuration files use."""
 
-from __future__ import annotations
-
 import difflib
 import re
 from collections.abc import Iterator, Mapping

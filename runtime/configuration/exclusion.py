@@ -1,7 +1,5 @@
 """Refuse a node outside the scope of its package, or one that cannot guarantee one leader at a time."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

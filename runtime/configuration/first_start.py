@@ -1,7 +1,5 @@
 """Choose how a new cluster starts: by itself only if a second start, after all disks are lost, is harmless."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

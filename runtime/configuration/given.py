@@ -1,7 +1,5 @@
 """Validate the configured values of a spec's `given` constants, and pass them to a process."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The durations of the lease layer, and the settings from which they follow."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import Final

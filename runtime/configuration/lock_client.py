@@ -1,7 +1,5 @@
 """Validate the configuration of a lock service's client, which has a URL instead of members."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Map the names in a configuration, such as `node1` or `web-0`, to the processes of a protocol."""
 
-from __future__ import annotations
-
 import ipaddress
 import os
 import re

@@ -4,8 +4,6 @@ Its nodes and state files identify the cluster by those constants, and the migra
 `[given]` table serves both specs, because a constant cannot change in an upgrade.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Read a node's configuration, and validate it before any state file or socket is opened."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any

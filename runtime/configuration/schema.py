@@ -1,7 +1,5 @@
 """Define the keys of a node's configuration, and convert a document with those keys to a `Config`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from difflib import get_close_matches

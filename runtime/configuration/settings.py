@@ -1,7 +1,5 @@
 """The validated settings of a node, and the identity of its cluster that follows from them."""
 
-from __future__ import annotations
-
 import hashlib
 
 import msgspec

@@ -1,7 +1,5 @@
 """Find out whether a protocol elects a leader in a cluster of one, by running a process without any peers."""
 
-from __future__ import annotations
-
 from collections import deque
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Read the keys of a configuration from a TOML file, a mapping or environment variables, without validating them."""
 
-from __future__ import annotations
-
 import os
 import re
 import tomllib

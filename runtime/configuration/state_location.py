@@ -6,8 +6,6 @@ records beside its configuration file. Without a record, that is the directory o
 nowhere else, because an older copy of the state is worse than none.
 """
 
-from __future__ import annotations
-
 import contextlib
 import logging
 import os

@@ -1,7 +1,5 @@
 """Validate the settings that concern time: the timers, the lease layer and the leases of locks."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

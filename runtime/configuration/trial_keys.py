@@ -1,7 +1,5 @@
 """Choose the settings with which a test cluster or a demo of any spec starts by itself, with small tokens."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Validate a `Config` for a protocol, and derive the node's `Settings` from it."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Collection, Mapping, Sequence

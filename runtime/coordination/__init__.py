@@ -4,8 +4,6 @@
 `common` and `drivers`. `urls` and `addresses` turn a URL into a client, and `transport` connects one to a replica.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from oneleader.runtime.protocol.process import Name

@@ -1,7 +1,5 @@
 """Create the client of a lock service from its URL."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import math

@@ -45,8 +45,6 @@ session and cannot release a later grant.
 - If the reply to a session's creation is lost, that session remains until its TTL expires. It holds nothing.
 """
 
-from __future__ import annotations
-
 import math
 import re
 import secrets

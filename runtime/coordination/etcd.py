@@ -34,8 +34,6 @@ unique but not monotonic. A store that is restored from an older backup resumes 
 - Anyone who can write the key can steal the lock. Restrict its prefix to one role.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import math

@@ -12,8 +12,6 @@ above that clock in microseconds, so tokens keep rising if the directory is dele
 file systems are not supported, because their clients cache directories.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import hashlib

@@ -11,8 +11,6 @@ grants any. A holder whose host has died cannot renew, so it gives up in time an
 A group that loses its disks restarts its terms from the beginning.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import secrets

@@ -36,8 +36,6 @@ control plane's coordinated leader election, because this client preserves only 
   shorter than a few seconds.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import os

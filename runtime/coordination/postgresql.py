@@ -15,8 +15,6 @@ that gave them.
 - Anyone who can write the row can steal the lock.
 """
 
-from __future__ import annotations
-
 import hashlib
 import secrets
 from collections.abc import AsyncGenerator, Callable

@@ -28,8 +28,6 @@ that sees the key disappear.
 - When the lock is freed, all waiters are notified at once, and all but one fail to acquire it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 import ssl

@@ -6,8 +6,6 @@ client. The client counts the time to live from before its call, because the ser
 between the call and the reply.
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
 from typing import Protocol

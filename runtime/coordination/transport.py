@@ -12,8 +12,6 @@ no reply counts as a lost message.
 The other fields of a request (`..`) are echoed in its reply, so that the client can match the two.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

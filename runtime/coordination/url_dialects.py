@@ -3,8 +3,6 @@
 Functions raise `ValueError` with a message that quotes no value, because any of them may be a part of a password.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from urllib.parse import parse_qsl, quote, urlencode

@@ -3,8 +3,6 @@
 Functions raise `ValueError` with a message that quotes no value, because any of them may be a part of a password.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 Pairs = Sequence[tuple[str, str]]

@@ -6,8 +6,6 @@ and it may carry credentials and a Redis database. Without one, the URL's path n
 A malformed URL can have its password in any part, so error messages quote only what cannot belong to one.
 """
 
-from __future__ import annotations
-
 import functools
 import json
 import re

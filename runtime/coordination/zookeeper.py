@@ -45,8 +45,6 @@ coming. The client therefore breaks the connection when it gives up a request af
 - Sequence numbers end at 2147483647. Once that many nodes have been created under one path, choose another.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import secrets

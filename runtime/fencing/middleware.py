@@ -1,7 +1,5 @@
 """Fence the requests to a web service."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

@@ -1,7 +1,5 @@
 """Fence the writes to a PostgreSQL database."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Iterator, Mapping

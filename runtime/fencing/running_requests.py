@@ -5,8 +5,6 @@ process dies. A request announces itself before its token is checked, and looks 
 reserved. Of two requests, the one with the lower token is therefore either rejected or waited for.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import fcntl

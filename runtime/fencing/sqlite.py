@@ -1,7 +1,5 @@
 """Fence the writes to a SQLite database."""
 
-from __future__ import annotations
-
 import contextlib
 import sqlite3
 from collections.abc import AsyncIterator, Iterator

@@ -1,7 +1,5 @@
 """Remember the highest fencing tokens for `FencingMiddleware`."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import sqlite3

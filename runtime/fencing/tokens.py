@@ -1,7 +1,5 @@
 """The range of a fencing token, the error for a stale one, and the check in memory."""
 
-from __future__ import annotations
-
 import threading
 from typing import Final
 

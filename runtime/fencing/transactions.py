@@ -1,7 +1,5 @@
 """What the checks for SQLite and PostgreSQL share. Both run in the transaction of the write."""
 
-from __future__ import annotations
-
 import contextlib
 import inspect
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The base classes of `AsyncElection` and `Election`, which a generated package exports for its own protocol."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

@@ -1,7 +1,5 @@
 """A minimal HTTP server for a node's health, readiness, leadership, status and metrics."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import math

@@ -4,8 +4,6 @@ Only this module needs prometheus-client, and the runtime imports it only to ser
 own registry can register a `NodeCollector` there.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 
 import msgspec

@@ -1,7 +1,5 @@
 """Run a node together with the optional services that are configured: tracing, HTTP, members and lock hosting."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

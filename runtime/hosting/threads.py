@@ -10,8 +10,6 @@ Leadership does not make a scheduled job run once: when the leader finishes, the
 `oneleader.Once` for that.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import math

@@ -10,8 +10,6 @@ leader only learns that it was deposed when it resumes, so send the fencing toke
 receiver reject older tokens (see `runtime.fencing`).
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import time

@@ -1,7 +1,5 @@
 """The `async with` block in which an application does its work as leader."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import time

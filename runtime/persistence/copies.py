@@ -15,8 +15,6 @@ first and the last frame of a copy carry no data, so the same holds for a sector
 bytes of data.
 """
 
-from __future__ import annotations
-
 import hashlib
 import struct
 import zlib

@@ -9,8 +9,6 @@ WAL mode needs only one sync too. It is not used because it keeps the newest sta
 damaged, or the log is not copied with its database, SQLite silently reverts to an older state.
 """
 
-from __future__ import annotations
-
 import contextlib
 import gc
 import os

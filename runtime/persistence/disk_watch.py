@@ -6,8 +6,6 @@ node therefore tests its disk periodically, in a thread. Most tests only sync th
 file system may answer such a sync without the device, so some tests rewrite the state. No message waits for a test.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
 from functools import partial

@@ -1,7 +1,5 @@
 """Exceptions for a state file that cannot be read or written, and messages that give the cause and the remedy."""
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import sqlite3

@@ -5,8 +5,6 @@ backup. Open file description locks do not have that flaw. They conflict with PO
 SQLite's lock bytes also excludes other users of SQLite.
 """
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import functools

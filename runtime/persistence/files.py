@@ -1,7 +1,5 @@
 """Find and create a state file and its journal."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import stat

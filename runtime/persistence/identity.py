@@ -8,8 +8,6 @@ Oneleader gives the same text another identity. An old file records only the ide
 operator supplies the hash, in the setting `previous-spec`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path

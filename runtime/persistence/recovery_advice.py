@@ -1,7 +1,5 @@
 """Advice for operators about a lost state or a changed member list, for use in error messages."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Checksum the rows of a state file. Each row has its own checksum, and one extra row covers all the others."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple

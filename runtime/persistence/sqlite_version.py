@@ -1,7 +1,5 @@
 """The oldest SQLite library that the runtime supports."""
 
-from __future__ import annotations
-
 import sqlite3
 from typing import Final
 

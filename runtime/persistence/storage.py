@@ -3,8 +3,6 @@
 Stored data survives power loss, and checksums ensure that it is read back either unchanged or not at all.
 """
 
-from __future__ import annotations
-
 import contextlib
 import logging
 import os

@@ -3,8 +3,6 @@
 The new file is complete and locked before it appears at the path, so a crash leaves either that file or the loss.
 """
 
-from __future__ import annotations
-
 import contextlib
 import logging
 import os

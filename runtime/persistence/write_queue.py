@@ -5,8 +5,6 @@ been written. Writes reach the disk in order. A crash therefore looks to everyon
 the first unwritten change, and as if the messages that the node received after that had been lost.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Mapping
 from concurrent.futures import Future, wait

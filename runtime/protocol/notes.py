@@ -5,8 +5,6 @@ fields with defaults at the end of one, because the two releases meet in a rolli
 in the state file. `Wiring.handle_note` passes each to the parts that act on it.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import msgspec

@@ -1,7 +1,5 @@
 """The interface between generated code and the runtime: a process type described by pure functions."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """The record of what the build of a package has established, outside of which its nodes do not start."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum

@@ -1,7 +1,5 @@
 """Building blocks for generated protocol code: steps, their effects, and range checks on values."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

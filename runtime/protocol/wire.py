@@ -1,7 +1,5 @@
 """Encode messages and durable variables as MessagePack. Each message's envelope identifies the one it replies to."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import cache

@@ -1,7 +1,5 @@
 """Run the actions of a spec whenever their guards are true, and name the requests that nothing makes."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Iterable, Sequence
 from random import Random

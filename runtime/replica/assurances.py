@@ -4,8 +4,6 @@ Such a process cannot be cancelled like a leadership block, so a leadership that
 assurance never outlasts the lease, which therefore covers it if the node dies or is cut off.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from contextlib import suppress

@@ -3,8 +3,6 @@
 This is sound because the model lets a timer expire at any moment, and lets the network lose any message.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Counters and histograms for a process and a node. Each update costs only an addition or two."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Convert between the state of a process and the stored form of its durable variables."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What a replica needs from its environment, and the record of a step that it hands to it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from random import Random

@@ -1,7 +1,5 @@
 """Compute when a process's leadership expires, on a clock that accounts for system suspend."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Check the arguments of inputs and actions. A step is only correct for the values that the spec declares."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence, Set
 from functools import partial
 from typing import Any, Final, assert_never

@@ -1,7 +1,5 @@
 """Keep leadership from beginning or growing longer because of a step whose state is not on disk yet."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

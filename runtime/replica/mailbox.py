@@ -1,7 +1,5 @@
 """Decode the messages that a process receives, and number, encode and send those of its steps."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

@@ -14,8 +14,6 @@ A replica delegates the work within that order: `Mailbox` handles messages, `Dur
 `FastFailover` the timing of elections, and `WithdrawnPeers` the messages that are lost on purpose.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Mapping
 from functools import partial

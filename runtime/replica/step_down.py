@@ -5,8 +5,6 @@ process restarts as if it had crashed, which discards its volatile state, includ
 whose faults include `restart` or `crash`.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable
 from typing import Any

@@ -1,7 +1,5 @@
 """Keep the latest state of a process that a crash can no longer undo. Only this state may be shown to anyone."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Run the timers of a process on the event loop's clock."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from random import Random
 

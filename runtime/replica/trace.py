@@ -1,7 +1,5 @@
 """Record a node's steps as NDJSON, one line per step, so that they can be validated against the model."""
 
-from __future__ import annotations
-
 import contextlib
 import logging
 from collections.abc import Callable, Iterator, Mapping

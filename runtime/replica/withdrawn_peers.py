@@ -4,8 +4,6 @@ The peer's spec may keep asking for a leadership that its node would give up at 
 node that has crashed instead. This is sound because the model lets the network lose any message.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Simulated leadership blocks, and the check that no two of them overlap."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from random import Random

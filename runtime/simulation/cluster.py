@@ -1,7 +1,5 @@
 """A cluster of real replicas in a simulated environment. The seed determines the whole run."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial

@@ -5,8 +5,6 @@ works in both directions. Everything else crosses the simulated network, and cou
 was sent. The gossip of addresses is not simulated.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Pass the inputs of a simulated application through the queue of a real node."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from oneleader.runtime.node.application.input_queue import MAX_WAITING_INPUTS, InputQueue

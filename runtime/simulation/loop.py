@@ -1,7 +1,5 @@
 """A discrete-event loop, whose virtual clock jumps to the next scheduled callback."""
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """A simulated operator, who changes the members one at a time by repeatedly asking the current leader."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping
 from dataclasses import dataclass, field

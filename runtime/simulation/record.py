@@ -1,7 +1,5 @@
 """Record the traces of a simulated cluster in memory."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

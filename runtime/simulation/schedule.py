@@ -1,7 +1,5 @@
 """Fault schedules: generate them from a seed, run them, and shrink the ones that fail."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from enum import Enum

@@ -1,7 +1,5 @@
 """A simulated program that asks its node how long it leads, and acts for that long whatever happens to the node."""
 
-from __future__ import annotations
-
 from random import Random
 
 from oneleader.runtime.protocol.process import Name

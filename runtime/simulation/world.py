@@ -1,7 +1,5 @@
 """The network, the disks and the clocks of a simulated cluster."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The event loop of a test cluster, and the clock of each of its nodes."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextvars import Context, copy_context

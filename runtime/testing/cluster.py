@@ -1,7 +1,5 @@
 """The base classes of `Cluster` and `AsyncCluster`, which a generated package exports from its module `testing`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, ClassVar, Self
 

@@ -1,7 +1,5 @@
 """State files in memory, whose writes take a chosen time on a virtual clock."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Callable, Mapping

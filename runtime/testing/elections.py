@@ -1,7 +1,5 @@
 """Attach an election, with its leadership blocks and callbacks in the application's event loop, to a simulated node."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine

@@ -1,7 +1,5 @@
 """Connections in memory, over which the real transport makes its handshakes and sends its frames."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import os

@@ -1,7 +1,5 @@
 """Start, crash and pause a node on a simulated host. Use everything here only from a `VirtualEventLoop`."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """Run an operation of a test cluster in asynchronous or in blocking code."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import time

@@ -4,8 +4,6 @@ A transport may lose payloads, and does so when a peer is down. It never forges 
 sender's payloads in the order in which they were sent.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Protocol
 

@@ -1,7 +1,5 @@
 """Accept incoming connections, and limit the number that have not identified themselves yet."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import socket

@@ -1,7 +1,5 @@
 """Parse node addresses: `host:port`, or `[::1]:7000` for IPv6."""
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Exponential backoff with jitter, for redialling a peer."""
 
-from __future__ import annotations
-
 from random import Random
 
 

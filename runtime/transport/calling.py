@@ -1,7 +1,5 @@
 """Make a single handshake with a node that need not be a peer, and hang up."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from dataclasses import replace

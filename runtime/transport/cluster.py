@@ -1,7 +1,5 @@
 """The description of a node and its peers that the transport needs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 

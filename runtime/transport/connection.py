@@ -1,7 +1,5 @@
 """One TCP connection, which performs a handshake and then carries frames until it breaks or is closed."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections.abc import Callable

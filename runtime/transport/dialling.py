@@ -1,7 +1,5 @@
 """Maintain the outgoing connection to a peer, redialling whenever it breaks or goes silent."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

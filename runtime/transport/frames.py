@@ -3,8 +3,6 @@
 This module does no I/O, and no input makes it raise.
 """
 
-from __future__ import annotations
-
 _HEADER = 4
 MAX_FRAME_BYTES = 2 ** (8 * _HEADER) - 1
 

@@ -20,8 +20,6 @@ Entries are identified by their positions, so a new one goes at the end, and non
 This module contains only values and pure functions, and no input makes them raise.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Annotated

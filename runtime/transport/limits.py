@@ -1,7 +1,5 @@
 """The size limits and timeouts of a transport."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from oneleader.runtime.transport.frames import MAX_FRAME_BYTES

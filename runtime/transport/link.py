@@ -1,7 +1,5 @@
 """The outgoing path to one peer: its connection, if there is one, and the queue of payloads for it."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable

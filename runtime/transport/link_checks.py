@@ -4,8 +4,6 @@ The side that dialled sends a ping at every check, and the other side answers on
 the disk. Silence is counted in checks, so a node whose own event loop was blocked does not blame its peers.
 """
 
-from __future__ import annotations
-
 import contextlib
 from typing import Final
 

@@ -1,7 +1,5 @@
 """A rate-limited log. A recurring event is written periodically, with a count of the suppressed occurrences."""
 
-from __future__ import annotations
-
 import json
 import logging
 import re

@@ -1,7 +1,5 @@
 """Keep the current connection to and from each peer, and know which of them work."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """A TLS context that reloads its certificate, key and CA files when they change."""
 
-from __future__ import annotations
-
 import hashlib
 import logging
 import ssl

@@ -1,7 +1,5 @@
 """Monitor a node's certificate for expiry, and load a renewed one while the node runs."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 import time

@@ -1,7 +1,5 @@
 """Socket setup for the transport: listening, and the TCP options that detect a dead link."""
 
-from __future__ import annotations
-
 import errno
 import ipaddress
 import socket

@@ -1,7 +1,5 @@
 """The counters of a transport."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from enum import StrEnum
 

@@ -5,8 +5,6 @@ node of the cluster `orders`. Host names are not checked, so a node keeps its id
 certificate has an extended key usage, it must allow both server and client authentication.
 """
 
-from __future__ import annotations
-
 import contextlib
 import ssl
 import time

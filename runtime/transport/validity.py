@@ -3,8 +3,6 @@
 The `ssl` module reports expiry only for the other side's certificate, and only while it is valid.
 """
 
-from __future__ import annotations
-
 import re
 import ssl
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Helpers for decomposing boolean conditions."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Query how a spec uses its `given` constants in `assume` declarations and in the definition of `quorum`."""
 
-from __future__ import annotations
-
 from oneleader.spec import protocol as ir
 from oneleader.spec.analysis.own_quorum import QUORUM
 from oneleader.spec.formatting.show import show

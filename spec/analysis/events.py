@@ -1,7 +1,5 @@
 """Group the handlers of a protocol by the event that they react to."""
 
-from __future__ import annotations
-
 from typing import assert_never
 
 from oneleader.spec import protocol as ir

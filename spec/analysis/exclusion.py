@@ -1,7 +1,5 @@
 """Recognize the properties that state one leader at a time, and add one to a timed spec that has none."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial, reduce

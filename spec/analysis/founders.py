@@ -1,7 +1,5 @@
 """The initial members of a cluster ("founders"): a set that is configured identically on every process."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import combinations
 

@@ -23,8 +23,6 @@ A fix in the front end changes the identity of the specs that it affects, and ne
 and state files also carry the hash of the text, which stays the same.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Iterable, Mapping, Sequence

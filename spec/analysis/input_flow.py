@@ -1,7 +1,5 @@
 """Follow the `nat` arguments of inputs to the places that store them and the numbers that they are compared with."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from typing import NamedTuple
 

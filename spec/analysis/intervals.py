@@ -1,7 +1,5 @@
 """Interval analysis: bound the value of a numeric expression, given bounds on what it reads."""
 
-from __future__ import annotations
-
 from typing import Protocol as Interface
 from typing import assert_never
 

@@ -1,7 +1,5 @@
 """Find the numbers of a spec that an engine with fixed-width integers cannot represent."""
 
-from __future__ import annotations
-
 from oneleader.spec import protocol as ir
 from oneleader.spec.source import NOWHERE, Span
 from oneleader.spec.traversal import walk_nodes

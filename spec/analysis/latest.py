@@ -1,7 +1,5 @@
 """The built-in function `latest(t)`, which says that no process has a higher term than `t`."""
 
-from __future__ import annotations
-
 from oneleader.spec import protocol as ir
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.traversal import walk_with_callees

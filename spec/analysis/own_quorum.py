@@ -1,7 +1,5 @@
 """Per-process quorums, where `define quorum(s: set of node) at node:` reads the process's own view of membership."""
 
-from __future__ import annotations
-
 from oneleader.spec.protocol import Apply, Definition, Expression, OnInput, PropertyKind, Protocol, Read, Self
 from oneleader.spec.traversal import find_reads, walk_with_callees
 from oneleader.spec.types import BOOL, IntType, NatType, ProcessType

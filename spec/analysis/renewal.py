@@ -1,7 +1,5 @@
 """Find the timers with which a leader renews its lease, and those that have another purpose."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from oneleader.spec.protocol import Broadcast, Handler, OnMessage, OnTimeout, Protocol, Reset, Send, Timer

@@ -1,7 +1,5 @@
 """Decide on which steps a `step` property is checked. Every engine and export uses this definition."""
 
-from __future__ import annotations
-
 from oneleader.spec import protocol as ir
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import find_reads

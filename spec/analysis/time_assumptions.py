@@ -1,7 +1,5 @@
 """Describe the timing assumptions of a model for the user."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import replace

@@ -5,8 +5,6 @@ removed ones are dropped. So are the fields of a record that has only gained or 
 matched by name, and a node ignores those that it does not know.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import NamedTuple

@@ -11,8 +11,6 @@ are:
         surrounded by blank lines, as are groups of one-line declarations of the same kind.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -4,8 +4,6 @@ Both use one table of rules with TextMate's semantics: each line is scanned sepa
 ties go to the first rule. Any text is accepted, and unrecognized parts are left plain.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

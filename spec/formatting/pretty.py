@@ -5,8 +5,6 @@ newline if its group does not fit on the line. An `Indent` indents the new lines
 directly to a `Group` are either all newlines or all flat.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 

@@ -4,8 +4,6 @@ Flattening keeps source spans, but a selection such as `slot.term` gets the span
 of a comparison share the span of the whole. The syntax tree tells what was written there.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 

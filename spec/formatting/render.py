@@ -9,8 +9,6 @@ error[E0203]: there is no variable `trem`
    = help: did you mean `term`?
 """
 
-from __future__ import annotations
-
 import sys
 import textwrap
 import unicodedata

@@ -1,7 +1,5 @@
 """Print typed expressions and values in spec syntax."""
 
-from __future__ import annotations
-
 from typing import assert_never
 
 from oneleader.spec import protocol as ir

@@ -4,8 +4,6 @@ A document has the same tokens in the same order as the source, because the form
 comments. Breaks appear only where `spec.parsing.layout` and the grammar allow a line to continue.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import assert_never
 

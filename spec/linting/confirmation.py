@@ -4,8 +4,6 @@ A deployed node counts only replies to messages that it sent as leader. A conser
 handlers after which a process may be leader.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.spec import protocol as ir

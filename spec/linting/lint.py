@@ -1,7 +1,5 @@
 """Whole-protocol errors and lint warnings, which are computed after type checking."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from graphlib import CycleError, TopologicalSorter
 

@@ -1,7 +1,5 @@
 """Warn about timers that cannot fire or have no effect, and about timeout handlers that do not re-arm their timer."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.spec import protocol as ir

@@ -1,7 +1,5 @@
 """Warn about writes that escape `writes at KIND with token VARIABLE`, which observes only that variable."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import product
 from typing import assert_never

@@ -3,8 +3,6 @@
 `spec.lowering.clocks` uses these limits and explains why they are sound.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any, Final
 

@@ -21,8 +21,6 @@ so it saturates above the largest of these. A comparison of two counters is supp
 not the case under pauses: the timers of a paused process can stay armed indefinitely.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import replace

@@ -11,8 +11,6 @@ An engine that ignores durations therefore needs no code for indexed timers. `sp
 clock, and `modelcheck.semantics.timers` lists the elements for code that shows timers or keeps their durations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from typing import Any

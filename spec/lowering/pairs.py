@@ -1,7 +1,5 @@
 """Rewrite a quantifier over pairs of messages on one link as two nested quantifiers."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import reduce
 

@@ -1,7 +1,5 @@
 """Decide from the types alone whether a number is within a declared range, and build the test if it may not be."""
 
-from __future__ import annotations
-
 import math
 from typing import assert_never
 

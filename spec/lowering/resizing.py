@@ -1,7 +1,5 @@
 """Rewrite the rows of a spec's checks for other cluster sizes, as the `--nodes` option requests."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Check the limits that need no syntax tree. Parsing a spec of the maximum length takes several seconds."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import suppress

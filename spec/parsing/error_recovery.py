@@ -4,8 +4,6 @@ Offending lines are dropped from a declaration that does not parse. If that fail
 error and completed by feeding placeholder tokens to the parser.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from lark import Token, UnexpectedInput, UnexpectedToken

@@ -1,7 +1,5 @@
 """Describe the terminals that the parser expected, for syntax error messages."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from oneleader.spec.parsing.tokens import STATEMENT_WORDS

@@ -1,7 +1,5 @@
 """Tables of syntax from other languages, with their equivalents in this one, for use in error hints."""
 
-from __future__ import annotations
-
 import re
 
 from oneleader.spec.immutable import immutable

@@ -4,8 +4,6 @@ Each rule recognizes one class of mistakes and returns None otherwise. `spec.par
 order.
 """
 
-from __future__ import annotations
-
 import unicodedata
 
 from oneleader.spec.diagnostics import Diagnostic

@@ -3,8 +3,6 @@
 They are only heuristics: `translation.py` suggests a result only if the parser accepts it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from re import Match

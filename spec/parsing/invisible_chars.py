@@ -1,7 +1,5 @@
 """Detect invisible and space-like characters, which come from pasted text and some keyboards."""
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Iterable, Iterator

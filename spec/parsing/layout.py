@@ -1,7 +1,5 @@
 """A Lark post-lexer that handles indentation and line continuation."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from lark import Token

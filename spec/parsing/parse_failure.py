@@ -1,7 +1,5 @@
 """The description of a parse failure, and helpers for wording syntax errors."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from oneleader.spec.immutable import immutable

@@ -6,8 +6,6 @@ grammar in `build_parser.lark`. An error in one declaration therefore does not h
 consumes the result.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 import sys

@@ -5,8 +5,6 @@ first rule that matches supplies the diagnostic. The last rules search for a sin
 insertion) that lets the parser get further.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import replace

@@ -4,8 +4,6 @@ The parser has its own contextual lexer. This one serves code that handles possi
 highlighting) or needs the position of every token (the formatter).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

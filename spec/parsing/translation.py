@@ -3,8 +3,6 @@
 The patterns in `idioms.py` are only heuristics, so a translation is suggested only if the parser accepts it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from re import Match

@@ -1,7 +1,5 @@
 """Convert Lark's parse tree into the syntax tree of `spec.syntax`."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any, NamedTuple
 

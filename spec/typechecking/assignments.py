@@ -1,7 +1,5 @@
 """Type-check assignments to variables, map entries, records and lists."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from oneleader.spec import syntax

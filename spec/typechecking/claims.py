@@ -1,7 +1,5 @@
 """Type-check what a spec claims: its `leader`, `writes`, `refines` and `assume` declarations and properties."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from oneleader.spec import protocol as ir

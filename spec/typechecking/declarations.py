@@ -1,7 +1,5 @@
 """Type-check process and record declarations, resolve compound types, and bind locals of those types."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -3,8 +3,6 @@
 A definition is checked on first use, so definitions can appear in any order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from oneleader.spec import protocol as ir

@@ -5,8 +5,6 @@ types cannot be inferred. On an error, the functions here record a diagnostic in
 `AlreadyReportedError`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import replace

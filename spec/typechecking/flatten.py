@@ -5,8 +5,6 @@ rewrite works on syntax, before type checking, so each part is checked as if it 
 never contains a record. See `compound.py` for the naming of parts.
 """
 
-from __future__ import annotations
-
 from oneleader.spec import syntax
 from oneleader.spec.compound import CompoundType, refer_to_part
 from oneleader.spec.source import Span

@@ -1,7 +1,5 @@
 """Type-check handlers and procedures."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import NamedTuple
 

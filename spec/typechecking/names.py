@@ -3,8 +3,6 @@
 All declarations are collected before any expression is checked, so they can appear in any order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
 from typing import assert_never

@@ -8,8 +8,6 @@ The quantifier encloses the nearest condition. In `(if boss != none then beats[b
 also evaluated while `boss` is `none`. It does not use the process then, so any process may stand in for it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import assert_never

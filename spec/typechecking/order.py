@@ -1,7 +1,5 @@
 """Desugar comparisons of optional ordered processes, and encode (number, process) pairs as numbers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import assert_never
 

@@ -4,8 +4,6 @@ The options use the spec's own syntax. Each value is prefixed with the keyword o
 normal parser and type checker. Invalid values raise `SpecError`, whose source is the option's text.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager

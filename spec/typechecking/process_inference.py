@@ -5,8 +5,6 @@ follows the declarations that it is linked to: a caller and its callee belong to
 message's sender and the code that sends it, or its receiver and the code that handles it.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace

@@ -8,8 +8,6 @@ A requirement follows the order of evaluation in the text, because flattening ev
 list that are needed. Only `and`, `or`, `implies` and `if` skip an operand.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from itertools import islice

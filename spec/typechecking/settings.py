@@ -4,8 +4,6 @@ They define the assumptions and bounds under which a protocol is explored. `spec
 functions for command-line options.
 """
 
-from __future__ import annotations
-
 from itertools import product
 
 from oneleader.spec import syntax, types

@@ -3,8 +3,6 @@
 Inlining can be exponential: forty short definitions that each use the previous one twice are too large to check.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from graphlib import TopologicalSorter
 from math import prod

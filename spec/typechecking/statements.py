@@ -1,7 +1,5 @@
 """Type-check the statements of handlers and procedures."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import assert_never
 

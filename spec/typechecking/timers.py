@@ -1,7 +1,5 @@
 """Check that a use of a timer has an index exactly if the timer is declared with one."""
 
-from __future__ import annotations
-
 from oneleader.spec.protocol import Timer
 from oneleader.spec.syntax import Word
 from oneleader.spec.typechecking.names import Names

@@ -1,7 +1,5 @@
 """Check the `timed` declaration, which sets the tick and limits clock error, message delays and pauses."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from math import gcd
 

@@ -1,7 +1,5 @@
 """Hints for type errors that come from habits in other languages."""
 
-from __future__ import annotations
-
 import re
 
 from oneleader.spec import syntax

@@ -1,7 +1,5 @@
 """Type compatibility rules, and the errors reported when they are violated."""
 
-from __future__ import annotations
-
 from typing import assert_never
 
 from oneleader.spec import protocol as ir

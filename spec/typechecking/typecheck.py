@@ -5,8 +5,6 @@ properties and settings against it. Errors are accumulated, and a declaration th
 many errors. Whole-protocol checks and lints run only if there were no earlier errors.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial

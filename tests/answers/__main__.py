@@ -1,7 +1,5 @@
 """Replace the committed answers with those that tests have used on this machine."""
 
-from __future__ import annotations
-
 import argparse
 from datetime import datetime
 

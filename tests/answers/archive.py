@@ -1,7 +1,5 @@
 """Copy answers between this machine's store and the committed file, which gives a new machine its first answers."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import lzma

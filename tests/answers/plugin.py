@@ -3,8 +3,6 @@
 With `--exhaustive`, or in a test with the marker `real_solvers`, no answer is reused or stored.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 import sysconfig

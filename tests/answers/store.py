@@ -6,8 +6,6 @@ need no lock. A file's modification time is that of its last use.
 Child processes load this file by its path, so it must not import the package `tests`.
 """
 
-from __future__ import annotations
-
 import hashlib
 import inspect
 import json

@@ -1,7 +1,5 @@
 """What is made of the answers of members whose links break."""
 
-from __future__ import annotations
-
 from bench.nodes.broken_links import Results, Trial, shown, summarize_samples
 
 

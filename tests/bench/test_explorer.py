@@ -1,7 +1,5 @@
 """What the bench of the explorer counts, judges and shows."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from dataclasses import asdict, replace

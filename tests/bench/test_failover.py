@@ -1,7 +1,5 @@
 """What the bench of failover counts, judges and shows."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from dataclasses import asdict, replace

@@ -1,7 +1,5 @@
 """The bench of LeaseDuration against drift: its formulas, and that the checker finds what they say."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import pytest

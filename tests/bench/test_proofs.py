@@ -1,7 +1,5 @@
 """What the bench of proofs reads, judges and shows."""
 
-from __future__ import annotations
-
 import json
 import os
 from dataclasses import asdict, replace

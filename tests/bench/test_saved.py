@@ -1,7 +1,5 @@
 """Measurements that are saved together."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import msgspec

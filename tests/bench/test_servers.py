@@ -1,7 +1,5 @@
 """Pausing and resuming the servers that benchmarks and tests start."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

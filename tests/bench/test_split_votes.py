@@ -1,7 +1,5 @@
 """The chain of split votes: known values, and the simulation beside it."""
 
-from __future__ import annotations
-
 import pytest
 
 from bench.simulator.split_votes import Cluster, closed_form, expected_earliest, first_round, next_round, solve_chain

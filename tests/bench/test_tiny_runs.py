@@ -1,7 +1,5 @@
 """Every benchmark runs to its end at a tiny size."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

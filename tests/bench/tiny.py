@@ -6,8 +6,6 @@ The benchmark's own `main` runs, with small arguments and with its size constant
 meaningless. Output files go into DIRECTORY.
 """
 
-from __future__ import annotations
-
 import shlex
 import sys
 from collections.abc import Mapping, Sequence

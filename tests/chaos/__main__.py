@@ -9,8 +9,6 @@ the model; no node ended by itself, but for those whose disk failed; and in the 
 early, and what happened until then is looked at.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import contextlib

@@ -6,8 +6,6 @@ python -m tests.chaos.application NODE.TOML WRITES.DB
 Without a file for the trace, it goes to standard output. The events for `tests.chaos.blocks` go to standard error.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import ctypes

@@ -3,8 +3,6 @@
 An event is a line `EVENT TIME [NUMBER]`, with the time on the machine's monotonic clock.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ The hosts stay the same. A node that joins gets the next name, an empty disk and
 then, a node that was removed returns with an empty disk.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

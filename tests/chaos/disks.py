@@ -5,8 +5,6 @@ harm to a node on most file systems, as its stores write in place; on btrfs, whi
 shut down at once under whoever uses it. Elsewhere a process can be kept from writing to files at all.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import fcntl

@@ -3,8 +3,6 @@
 A node stores little but its term and its vote, so faults at random seldom hit a store, and a restart follows still more
 seldom. A run therefore ends with this."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """What can go wrong, and what a network and disks have to offer for that."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Looks at what nodes did: their writes, and their traces."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import sqlite3

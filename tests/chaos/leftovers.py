@@ -1,8 +1,6 @@
 """What a run makes outside of its folder has a name that says which process it belongs to, so that the next run can
 remove what was left by one that was killed."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re

@@ -1,7 +1,5 @@
 """A run in which nodes also lose their disks or get old backups, and have to rejoin."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -1,7 +1,5 @@
 """A run in which nodes lose their disks, and in which some are started with an empty state and another member list."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import dataclass, field
 from pathlib import Path

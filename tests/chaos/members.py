@@ -3,8 +3,6 @@
 python -m tests.chaos.members FOLDER PACKAGE NODE.TOML WRITES.DB, where the package is in the folder
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from importlib import import_module

@@ -1,7 +1,5 @@
 """A run in which the whole cluster also starts without its disks, from unused state files, or with wrong clocks."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import shutil

@@ -1,7 +1,5 @@
 """The service, on a runtime with a known mistake: python -m tests.chaos.mistaken MISTAKE NODE.TOML WRITES.DB"""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from pathlib import Path

@@ -4,8 +4,6 @@ It needs Linux, root, and iproute2; delays and losses need what the kernel and t
 made in the machine's own network, so that all of it goes with the namespaces.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Nodes on loopback, with a proxy on each way from one to another: it can be cut, cut in one direction, or slow."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """A program that asks its node over HTTP how long it leads, and reports each answer for `tests.chaos.blocks`."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import time

@@ -1,7 +1,5 @@
 """Delay or fail the syncs of running nodes, through a library that is preloaded into their processes."""
 
-from __future__ import annotations
-
 import errno
 import subprocess
 import sys

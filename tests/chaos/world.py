@@ -1,7 +1,5 @@
 """The nodes' processes, and what goes wrong with them."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

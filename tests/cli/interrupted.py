@@ -4,8 +4,6 @@ Usage: `python -m tests.cli.interrupted LOG SIGNAL COUNT ARGUMENTS...`. The inte
 machine. LOG gets a line for each work unit that is saved or reused.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -1,7 +1,5 @@
 """The wheel works at both ends of the ranges of versions that it declares."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

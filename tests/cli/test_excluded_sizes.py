@@ -1,7 +1,5 @@
 """The line that excludes a cluster size makes a spec pass every command."""
 
-from __future__ import annotations
-
 import json
 import os
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """`compare`, `simulate` and `tune` on specs with `given` constants."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,8 +1,6 @@
 """Every way to install Oneleader works beside a project that has packages of its own called `spec` and `runtime`, and
 touches neither."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """The command line itself: its help, shipped specs by name, and completion."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """What `check` and `prove` tell a user who models a lease without time, or without forbidding two leaders."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

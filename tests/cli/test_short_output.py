@@ -1,7 +1,5 @@
 """The short output of `check`, `prove` and `upgrade`, which must state every assumption and gap of the long one."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from pathlib import Path

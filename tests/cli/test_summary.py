@@ -1,7 +1,5 @@
 """The output of `check`, `prove` and `recheck`: the results, what is not covered, and the verdict last."""
 
-from __future__ import annotations
-
 import io
 import re
 import sys

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_deployment.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 

@@ -4,8 +4,6 @@ The stand-in runs each pod as a local process. It replaces the pod's mount paths
 name by loopback addresses. It reports readiness from the pod's own probe, and restarts a process that has exited.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import re

@@ -1,7 +1,5 @@
 """The files that deploy nodes: as they were found good, and read by what will read them, where that is at hand."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Alert rules and dashboard name metrics and labels that nodes have."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Generate `docs/reference/cli.md` from the commands' help."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator

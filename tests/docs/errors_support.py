@@ -1,7 +1,5 @@
 """Specs and helpers that `test_errors.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from tests.docs.markdown import blocks
 from tests.paths import ROOT
 

@@ -1,7 +1,5 @@
 """What the tests read of a Markdown page: its fenced blocks, headings and links."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from pathlib import Path

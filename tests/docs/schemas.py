@@ -1,7 +1,5 @@
 """Generate the JSON Schemas in docs/ from the types of the commands' output."""
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from collections.abc import Iterator

@@ -9,8 +9,6 @@ A line `...` stands for any lines. Times, amounts of memory, numbers of threads 
 `UPDATE_GOLDEN=1` rewrites the outputs.
 """
 
-from __future__ import annotations
-
 import importlib.util
 import os
 import re

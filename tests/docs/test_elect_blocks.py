@@ -6,8 +6,6 @@ items that need no more than a `protocol` line; `wrong`, a spec with errors, whi
 file of the tutorial, which its commands check.
 """
 
-from __future__ import annotations
-
 import textwrap
 
 import pytest

@@ -4,8 +4,6 @@ The catalogue ships with the language server, which links to it. The manual's pa
 and links to the language reference. Run this file with `UPDATE_GOLDEN=1` to regenerate the page.
 """
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Links within the docs lead somewhere."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The docs and `--help` agree on commands and options."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

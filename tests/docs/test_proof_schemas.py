@@ -3,8 +3,6 @@
 Each command's output is validated against its schema and compared with its exit status.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The files docs/schemas/*.schema.json match the types of the printed JSON. `UPDATE_GOLDEN=1` rewrites them."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.docs.schemas import DOCUMENTS, schema_text

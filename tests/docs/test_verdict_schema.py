@@ -1,7 +1,5 @@
 """docs/schemas/verdict.schema.json describes what `oneleader check --json` prints, and no more."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """The URL of each store, with a real server where it needs one."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Iterator
 from pathlib import Path

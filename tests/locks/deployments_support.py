@@ -1,7 +1,5 @@
 """Each store as a team would run it, with authorization turned on and a client that has only the documented rights."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import ssl

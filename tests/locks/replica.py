@@ -1,7 +1,5 @@
 """A replica that `test_faults.py` runs: python -m tests.locks.replica HISTORY URL NAME [FIRST SLOTS GUARANTEE...]"""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import logging

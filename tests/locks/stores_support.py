@@ -1,7 +1,5 @@
 """The stores that hold locks and claims, and child processes that use them."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import subprocess

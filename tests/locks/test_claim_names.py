@@ -1,7 +1,5 @@
 """Which calls of a job count as the same call, across deployments that change the job's signature."""
 
-from __future__ import annotations
-
 import functools
 import hashlib
 import inspect

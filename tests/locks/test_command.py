@@ -1,7 +1,5 @@
 """`oneleader run URL -- COMMAND`."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

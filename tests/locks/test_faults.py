@@ -9,8 +9,6 @@ store, lost / repeated this many slots:
     exactly-once    0 / 0
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

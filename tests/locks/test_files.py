@@ -1,7 +1,5 @@
 """File locks that several users share, and that a cleaner or an accident has touched."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re

@@ -1,7 +1,5 @@
 """`Lock` and `Once` leave the rest of the process alone: its signals, its children, its threads and its greenlets."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

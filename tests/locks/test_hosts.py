@@ -1,7 +1,5 @@
 """`Lock` and `Once` in the workers of Celery, gunicorn and uWSGI."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

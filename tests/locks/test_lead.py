@@ -1,7 +1,5 @@
 """`Lock.lead` in asyncio, in threads and in a process that is signalled."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import signal

@@ -1,7 +1,5 @@
 """The small distribution `oneleader-lite`, by itself and beside the full package."""
 
-from __future__ import annotations
-
 import ast
 import re
 import shutil

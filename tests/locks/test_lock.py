@@ -1,7 +1,5 @@
 """`oneleader.Lock` in threads, in asyncio and in processes that are signalled."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import contextvars

@@ -1,7 +1,5 @@
 """Tokens keep rising in a store that has lost its last grants and claims."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable
 from datetime import UTC, datetime

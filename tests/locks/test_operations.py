@@ -1,7 +1,5 @@
 """One table of ordinary operations, which a lock in every store must survive. The gate runs it on a stand-in."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import secrets

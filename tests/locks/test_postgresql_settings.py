@@ -1,7 +1,5 @@
 """`Lock` and `Once` on PostgreSQL as teams configure it."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

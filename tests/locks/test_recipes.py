@@ -1,7 +1,5 @@
 """The examples in the manual, each on three replicas. Only their URLs and intervals are replaced."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """`Lock` and `Once` on a Redis or Valkey server that the application also uses."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import time

@@ -1,7 +1,5 @@
 """Which refusals end a lock or a job, and what a claim does once its job can no longer complete it."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """A command sees `oneleader run` as it sees `tini`, and a waiting `run` reacts to signals as `flock` does."""
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import os

@@ -1,7 +1,5 @@
 """Slots that follow a calendar, across both changes of the clocks."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from datetime import UTC, datetime, timedelta, tzinfo

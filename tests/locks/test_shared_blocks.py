@@ -1,7 +1,5 @@
 """Blocks of one `Lock` or `Once` that end in another thread or task, as the dependencies of a web framework do."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """`oneleader run` ends every descendant of its command, and otherwise leaves the command as it would be without it."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import pty

@@ -1,7 +1,5 @@
 """An exactly-once job whose connection goes silent, or whose pooler has no connection left."""
 
-from __future__ import annotations
-
 import asyncio
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Which existing files an output may replace."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -4,8 +4,6 @@ Each comparison returns a word for its outcome, and raises `AssertionError` on a
 language reference does not list. A command may run out of time, which contradicts nothing.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

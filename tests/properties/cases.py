@@ -4,8 +4,6 @@ Most random specs violate several properties at once, so a command could miss on
 The declarations that are violated are therefore removed, and then put back one at a time.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

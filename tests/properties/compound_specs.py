@@ -1,7 +1,5 @@
 """Write random specs with records, lists, options and ranged parameters, which the type checker has to desugar."""
 
-from __future__ import annotations
-
 import re
 from random import Random
 

@@ -1,7 +1,5 @@
 """What a random protocol declares: kinds of process, their variables and timers, messages, definitions."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

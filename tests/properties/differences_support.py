@@ -1,7 +1,5 @@
 """Specs and helpers that `test_differences.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from hypothesis import HealthCheck, Phase, assume, settings
 
 from oneleader.addons.diff import reference

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_engines.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from hypothesis import HealthCheck, Phase, settings
 
 from oneleader.modelcheck.evidence.outcome import Limits, Outcome

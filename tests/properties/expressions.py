@@ -4,8 +4,6 @@ An expression is a `Piece`: its text and how tightly its outermost operator bind
 they must, and now and then where they need not.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple, Protocol

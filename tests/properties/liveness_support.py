@@ -1,7 +1,5 @@
 """Specs and helpers that `test_liveness.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from hypothesis import HealthCheck, settings
 from hypothesis import Phase as Stage
 

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_partial_order.py` shares with other test modules."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import replace

@@ -5,8 +5,6 @@ formatter before any engine sees it. Shapes that do something are drawn more oft
 sent and handled, guards over what a message carries, actions that move on to something new.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, replace
 from random import Random

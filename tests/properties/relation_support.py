@@ -1,7 +1,5 @@
 """Specs and helpers that `test_relation.py` shares with other test modules."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace

@@ -3,8 +3,6 @@
 Run `python -m tests.properties.soak DIRECTORY --seed 1000 --minutes 60` after `make tools`.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import time

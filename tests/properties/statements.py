@@ -1,7 +1,5 @@
 """Random statements: the bodies of handlers and procedures."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from oneleader.spec.types import BOOL, NAT, IntType, MapType, NatType, OptionType, ProcessType, SetType, Type, is_number

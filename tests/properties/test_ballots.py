@@ -2,8 +2,6 @@
 at each size.
 """
 
-from __future__ import annotations
-
 import random
 
 import pytest

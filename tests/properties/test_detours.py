@@ -3,8 +3,6 @@
 Every combination of locations is a goal, so a state that is lost or invented changes the result.
 """
 
-from __future__ import annotations
-
 from itertools import product
 from random import Random
 

@@ -2,8 +2,6 @@
 in turn agrees with an enumeration of runs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from random import Random
 

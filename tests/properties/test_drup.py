@@ -1,8 +1,6 @@
 """Whatever the formula, the proof and their texts: a formula with a model is never refuted, and the fast checker agrees
 with the slow one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 import pytest

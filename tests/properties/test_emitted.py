@@ -1,7 +1,5 @@
 """The generated code of a random protocol is proved equivalent to it, and behaves as the reference semantics does."""
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 

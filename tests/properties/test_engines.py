@@ -3,8 +3,6 @@
 Any difference in a state, an orbit count, a verdict or the length of a counterexample is a bug in one of them.
 """
 
-from __future__ import annotations
-
 from itertools import accumulate, pairwise
 from random import Random
 

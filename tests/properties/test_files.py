@@ -1,8 +1,6 @@
 """Whatever stands in a file that people edit or move, its reader takes it or says what is wrong with it; and says the
 same, whatever system and editor saved the file."""
 
-from __future__ import annotations
-
 import codecs
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """A flooded search has every violation of the exact one, on random protocols and on the broken specs."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import combinations
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A random protocol keeps its identity if it is written differently, and changes it if it takes different steps."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Searches of random protocols that are interrupted and resumed."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory

@@ -1,7 +1,5 @@
 """No place in any text makes an editor's question fail."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from random import Random
 

@@ -1,7 +1,5 @@
 """The shortcuts of large searches agree with the reference semantics on random protocols."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from unittest.mock import patch
 

@@ -1,7 +1,5 @@
 """The native search for response times agrees with the reference semantics on random protocols."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """The native check of `recovers` agrees with the reference semantics on random protocols."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import combinations, islice
 from unittest.mock import patch

@@ -1,7 +1,5 @@
 """The results of `check --for` and `mutate` agree with the reference semantics on random protocols."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from itertools import count

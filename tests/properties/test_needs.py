@@ -1,7 +1,5 @@
 """The needs of a `recovers` agree with a search of the reference semantics for every subset of the aids."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import combinations
 

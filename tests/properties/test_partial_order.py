@@ -4,8 +4,6 @@ A random protocol has few properties, and most are false at once. Each therefore
 states of several processes before and after a step. Some of those states are reached late, and some never.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from random import Random

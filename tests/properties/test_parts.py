@@ -1,7 +1,5 @@
 """Searches on disk and with several workers agree with the plain search and the reference on random protocols."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

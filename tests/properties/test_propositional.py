@@ -1,7 +1,5 @@
 """A formula of a random protocol that Z3 can satisfy stays satisfiable in conjunctive normal form."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from itertools import count

@@ -1,7 +1,5 @@
 """For random definitions of quorums, the formulas and the reference semantics accept the same sets."""
 
-from __future__ import annotations
-
 from itertools import product
 
 from hypothesis import event, given, reject

@@ -4,8 +4,6 @@ A proved refinement holds for whole runs of the reference semantics. Otherwise, 
 step.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from random import Random

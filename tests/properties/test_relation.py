@@ -3,8 +3,6 @@
 A step is in the relation exactly if the reference takes it, and both give each property the same value.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """The shortcuts for a `recovers` with too many states agree with their definitions."""
 
-from __future__ import annotations
-
 from itertools import product
 from unittest.mock import patch
 

@@ -1,7 +1,5 @@
 """Random walks agree with the exhaustive search on random protocols."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import event, given, settings
 

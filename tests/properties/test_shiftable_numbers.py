@@ -1,8 +1,6 @@
 """Shifting numbers of which only order and successor matter is a bisimulation, and what the native search makes of it
 is what the reference semantics does."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -5,8 +5,6 @@ what they themselves have made of their state, their timers and the messages; an
 happens, makes a run that fails as short as it can.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Callable, Mapping
 from types import ModuleType

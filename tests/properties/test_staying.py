@@ -1,7 +1,5 @@
 """Who may be gone where quorums are the processes' own: the native search against the reference semantics."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """The engines agree with the reference semantics on random timed protocols, and time obeys its rules."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

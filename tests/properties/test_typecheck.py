@@ -1,7 +1,5 @@
 """A spec in which names, numbers and operators were replaced is either valid or gets a diagnostic."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from hypothesis import given, settings

@@ -3,8 +3,6 @@
 `FEATURES` in `declarations.py` lists those constructs. An engine may refuse one, but must never misread it.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from dataclasses import replace

@@ -4,8 +4,6 @@
 specially, such as constants, founders and quorums that read them. `test_constructs.py` checks that nothing is missing.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """A cluster of nodes on this machine, each run by a command of its own, as `ab86a01/cluster.toml` says."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import subprocess

@@ -1,7 +1,5 @@
 """What is asked of a release and of today's code alike, and how the answers are compared."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from urllib.error import HTTPError
 from urllib.request import urlopen

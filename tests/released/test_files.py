@@ -1,7 +1,5 @@
 """What the release wrote, and what was written for it, is read today as it was meant."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.generated.lease import client, lock_service, storage

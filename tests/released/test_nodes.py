@@ -1,7 +1,5 @@
 """Today's nodes continue from the state files and traces of the first release."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

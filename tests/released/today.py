@@ -1,7 +1,5 @@
 """Run a command in this process."""
 
-from __future__ import annotations
-
 import shlex
 
 from click.testing import CliRunner

@@ -1,7 +1,5 @@
 """Verdicts and proofs made up for tests of what is claimed of them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import cache

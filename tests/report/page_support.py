@@ -1,7 +1,5 @@
 """Hostile text and an HTML reader for the tests of reports."""
 
-from __future__ import annotations
-
 import lzma
 from html.parser import HTMLParser
 from pathlib import Path

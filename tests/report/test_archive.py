@@ -1,7 +1,5 @@
 """A certificate goes into a report and out again; an archive that somebody else has made can do no harm."""
 
-from __future__ import annotations
-
 import io
 import lzma
 import tarfile

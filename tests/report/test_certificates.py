@@ -1,7 +1,5 @@
 """A certificate that holds is not enough: it has to be about what the report says."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The comparison of a spec with its baseline."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """No sentence of a report says more than was shown."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import product
 from pathlib import Path

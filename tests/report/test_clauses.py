@@ -1,7 +1,5 @@
 """The counterexamples that show why each clause of an invariant is needed."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN

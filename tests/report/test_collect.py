@@ -1,7 +1,5 @@
 """What is found out about a spec before anything is claimed of it."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN

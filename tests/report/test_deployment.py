@@ -1,7 +1,5 @@
 """A report shows only the allowed keys of a node configuration, and calls them covered only if they are."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

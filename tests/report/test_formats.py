@@ -10,8 +10,6 @@ Release 0.9.0 wrote those of format 7, which the tests in `tests/cli/reporting` 
 That of format 9 is for `raft`, with a configuration, zones, round trips and pauses.
 That of format 10 is for a small election whose only check is covered by its proof."""
 
-from __future__ import annotations
-
 import dataclasses
 import json
 from pathlib import Path

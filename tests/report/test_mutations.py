@@ -1,7 +1,5 @@
 """What small mistakes do to a spec's properties, as a report tells it."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN

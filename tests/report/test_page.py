@@ -1,7 +1,5 @@
 """A page says what its report says, and what specs say in it stays text."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The sequence chart shows a real run with an election and a failover."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from pathlib import Path
 

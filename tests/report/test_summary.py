@@ -1,7 +1,5 @@
 """The terminal summary has a short form of every assumption and gap."""
 
-from __future__ import annotations
-
 from string import Formatter
 
 from oneleader.report.wording import load_brief_wording, load_wording

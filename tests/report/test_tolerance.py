@@ -1,7 +1,5 @@
 """The table of fault tolerance follows from the quorums, and says `proved` only where a proof applies."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_fencing.py` shares with other test modules."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

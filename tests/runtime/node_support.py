@@ -1,7 +1,5 @@
 """Specs and helpers that `test_node.py` shares with other test modules."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator

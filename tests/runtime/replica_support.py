@@ -1,7 +1,5 @@
 """Specs and helpers that `test_replica.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_seeded_bugs.py` shares with other test modules."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Callable
 from typing import Any

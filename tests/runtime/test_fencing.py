@@ -2,8 +2,6 @@
 DB-API connection made here: on one that writes down what it is asked for, and, where a server is installed, on one that
 talks to a real server (slow). No driver is tested. The middleware is driven by hand, without a server."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import sqlite3

@@ -1,7 +1,5 @@
 """Known mistakes, put into the runtime: each is caught by a test that is there for other reasons."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_broken.py` shares with other test modules."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

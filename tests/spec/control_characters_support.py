@@ -1,7 +1,5 @@
 """Specs and helpers that `test_control_characters.py` shares with other test modules."""
 
-from __future__ import annotations
-
 CONTROLS = "\x1b\x07\x08\x0b\x0c\x7f\x85\x9b\u2028\u202e\u2066\uffff"
 ORDINARY = "déjà 第 می\u200cخواهم 👩\u200d💻"  # noqa: RUF001
 HOSTILE = f"before\x1b[2J{CONTROLS} <b>&amp; %%{{init}}%% $$x$$ (* -/ [a](b) {ORDINARY} after"

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_protocols.py` shares with other test modules."""
 
-from __future__ import annotations
-
 PROVED = (
     *("lease", "lock_service", "paxos", "prevote", "production", "raft", "redis_sentinel", "ring", "witness"),
     *("etcd_raft", "hashicorp_raft", "job_claim", "nats_raft", "priority", "zookeeper_election", "zookeeper_epochs"),

@@ -1,7 +1,5 @@
 """Each broken spec is violated as its header says, and holds once its one flaw is corrected."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Control characters in a spec's descriptions, comments and file name stay inert in every output format."""
 
-from __future__ import annotations
-
 import ast
 import html
 import io

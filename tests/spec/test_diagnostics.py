@@ -1,7 +1,5 @@
 """Which known name is meant by one that is not known."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.spec.diagnostics import suggest_name

@@ -1,7 +1,5 @@
 """The properties of the shipped specs also hold while a process is down, and has lost its timers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import islice
 from random import Random

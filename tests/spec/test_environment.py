@@ -1,7 +1,5 @@
 """The environment is described in one place, and every back end rejects a fault that has no description."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

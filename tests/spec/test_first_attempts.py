@@ -1,7 +1,5 @@
 """Syntax from other languages gets a suggested replacement, which is then accepted."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 

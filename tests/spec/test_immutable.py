@@ -1,7 +1,5 @@
 """Classes from `immutable` behave like frozen dataclasses."""
 
-from __future__ import annotations
-
 import inspect
 import pickle
 from dataclasses import FrozenInstanceError, dataclass, field, replace

@@ -1,7 +1,5 @@
 """A timed spec must have one leader at a time, unless it says that its leaders may overlap."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

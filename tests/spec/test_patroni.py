@@ -1,7 +1,5 @@
 """What its spec says of Patroni's durations: how long PostgreSQL may take to stop."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.commands import run_cli

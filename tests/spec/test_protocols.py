@@ -1,7 +1,5 @@
 """The shipped protocols: what each of them promises holds, and nothing in them is idle."""
 
-from __future__ import annotations
-
 import re
 
 import msgspec

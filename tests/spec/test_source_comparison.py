@@ -1,7 +1,5 @@
 """A built-in spec that is named after a real system says whether it was compared with that system's source."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Choose the budgets of the commands that run in this process."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Compile and run C programs, usually under a sanitizer. The results are recorded, like those of other tools."""
 
-from __future__ import annotations
-
 import hashlib
 import platform
 import subprocess

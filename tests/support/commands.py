@@ -1,7 +1,5 @@
 """Run the `oneleader` command. Prefer `run_cli`: starting an interpreter costs more than most commands do."""
 
-from __future__ import annotations
-
 import gc
 import logging
 import os

@@ -9,8 +9,6 @@ depends on what else the machine is doing. Each finished test adds a line to `bu
 4. The test's ID.
 """
 
-from __future__ import annotations
-
 import resource
 from collections import Counter
 from collections.abc import Generator

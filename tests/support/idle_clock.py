@@ -1,7 +1,5 @@
 """Run nodes on a clock that a busy machine cannot advance, for tests in which a short timer must not expire."""
 
-from __future__ import annotations
-
 import asyncio
 import selectors
 import time

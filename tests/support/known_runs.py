@@ -1,7 +1,5 @@
 """Ask the store of known runs what a later command would get."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.decide.known_runs import RunFilter, find_run
 from oneleader.modelcheck.traces.trace import Trace

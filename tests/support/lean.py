@@ -1,7 +1,5 @@
 """Runs Lean on exported theories."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import tempfile

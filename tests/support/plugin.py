@@ -1,7 +1,5 @@
 """The pytest plugin behind the markers and options that tests/README.md describes."""
 
-from __future__ import annotations
-
 import argparse
 import hashlib
 import re

@@ -1,7 +1,5 @@
 """Choose TCP ports for the servers that tests start."""
 
-from __future__ import annotations
-
 import socket
 from contextlib import ExitStack, suppress
 from random import Random

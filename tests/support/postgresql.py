@@ -1,7 +1,5 @@
 """PostgreSQL and PgBouncer servers on loopback that a test can kill and pause."""
 
-from __future__ import annotations
-
 import atexit
 import contextlib
 import os

@@ -1,7 +1,5 @@
 """Inspect running processes: through /proc on Linux, where `ps` may not be installed, and through `ps` elsewhere."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from contextlib import suppress

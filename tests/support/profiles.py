@@ -1,7 +1,5 @@
 """Hypothesis profiles: `fast` by default, and `thorough` for `make full`. A seed varies either of them."""
 
-from __future__ import annotations
-
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 from hypothesis.internal.constants_ast import Constants

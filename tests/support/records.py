@@ -7,8 +7,6 @@ With `UPDATE_GOLDEN=1`, a test that passes replaces its records with the results
 that no longer exist are dropped. With `--exhaustive`, the tools always run, and must agree with the records.
 """
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """Runs Rumur on Murphi text, to hold the exporter against the reference semantics."""
 
-from __future__ import annotations
-
 import platform
 import re
 import subprocess

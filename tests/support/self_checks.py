@@ -4,8 +4,6 @@ Elsewhere, the source check compares only the declarations. These checks can onl
 verdict passes because they are brief. `--exhaustive` and new interpreters always run them in full.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.proof.trusted.encoding_check import compare as encoding

@@ -1,7 +1,5 @@
 """Give a spec a durable position, and keep a node busy with reports of it."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import itertools

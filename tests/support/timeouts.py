@@ -7,8 +7,6 @@ The product does not fork beside a program's threads. The timer, xdist's receive
 left behind would thus turn off the forking paths, so only the threads that a test starts count as its program's.
 """
 
-from __future__ import annotations
-
 import signal
 import sys
 import threading

@@ -1,7 +1,5 @@
 """Runs TLC on TLA+ text, to hold the exporter against the reference semantics."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Find the external tools that tests name in `pytest.mark.external`. `.ci/install-tools` installs them."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import tomllib

@@ -1,7 +1,5 @@
 """Poll for a condition. The time limit only ends a test that would hang; it says nothing about expected speed."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable

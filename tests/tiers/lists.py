@@ -1,7 +1,5 @@
 """Find the test modules that are not in `make test`, and the tests that are not in the gate."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from pathlib import Path

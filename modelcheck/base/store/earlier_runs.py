@@ -3,8 +3,6 @@
 Reuse is only an optimization: an entry that is missing, damaged or cannot be written is treated as absent.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import tempfile

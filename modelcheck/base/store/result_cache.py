@@ -6,8 +6,6 @@ that is truncated, modified or written by someone else is rejected and its work 
 A key must identify the kind of work and all of its inputs.
 """
 
-from __future__ import annotations
-
 import fcntl
 import hmac
 import json

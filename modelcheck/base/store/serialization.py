@@ -1,7 +1,5 @@
 """JSON serialization and digests of immutable values: numbers, strings, collections and Oneleader's data types."""
 
-from __future__ import annotations
-
 import hashlib
 from base64 import b64decode, b64encode
 from collections.abc import Callable, Mapping, Sequence

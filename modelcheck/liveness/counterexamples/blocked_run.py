@@ -4,8 +4,6 @@ The diagnosis comes from short searches with the reference semantics that ignore
 for the user, and never decides a verdict.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Validate a saved counterexample to a deadline, using only the reference semantics."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_late_run
 from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError, RefutedCounterexampleError
 from oneleader.modelcheck.liveness.models.model_preparation import list_subjects

@@ -1,7 +1,5 @@
 """Validate a liveness counterexample after an edit of the spec, which may have moved the point at which it fails."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace

@@ -4,8 +4,6 @@ The cycle is repeated, and each round raises the counters of every epoch by as m
 until no earlier message can matter any more. Whatever holds of that round then holds of all later ones.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 

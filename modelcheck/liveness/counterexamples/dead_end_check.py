@@ -1,7 +1,5 @@
 """Decide whether the goal of a `recovers` stays unreachable beyond the bounds on variables and arguments."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from functools import partial
 

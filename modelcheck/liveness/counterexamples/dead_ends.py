@@ -1,7 +1,5 @@
 """Build and describe the runs to states from which the goal of a `recovers` was not reached."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Sequence
 from dataclasses import replace

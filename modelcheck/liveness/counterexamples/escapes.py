@@ -4,8 +4,6 @@ They show whether a condition is a remedy or wishful thinking, such as reporting
 a fixed budget, and decide no verdict.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """Convert a lasso of packed states to steps of the reference semantics."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from dataclasses import replace

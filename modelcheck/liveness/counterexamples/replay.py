@@ -4,8 +4,6 @@ For `recovers` and `stays`, all fault-free successors are explored. `modelcheck.
 validates the cycle of a `leads_to`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Validate a saved trace in which a `stays` condition flaps forever, using only the reference semantics."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_flapping

@@ -1,7 +1,5 @@
 """Turn the paths in the graphs of a `stays ... with a quorum` into runs of the reference semantics."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

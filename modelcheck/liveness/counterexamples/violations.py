@@ -1,7 +1,5 @@
 """Describe the counterexamples to liveness properties. A search and the replay of its trace give the same text."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch

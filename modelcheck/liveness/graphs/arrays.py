@@ -1,7 +1,5 @@
 """Read per-state and per-edge data from a native state graph into NumPy arrays."""
 
-from __future__ import annotations
-
 from ctypes import POINTER, byref, c_uint8, c_uint32
 
 import numpy as np

@@ -3,8 +3,6 @@
 See `modelcheck/native/c/liveness_checkpoint.c`.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import sys

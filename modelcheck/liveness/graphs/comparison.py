@@ -4,8 +4,6 @@ Each state is compared in a random one of the modes in which the searches of its
 covers the goals, the state in which a fault-free phase begins, and each edge with its label.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from ctypes import POINTER, byref, c_uint8, c_uint32, c_uint64

@@ -1,7 +1,5 @@
 """Compile a model for its state graphs, and request the check of that compilation."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from oneleader.modelcheck.analysis.reductions import Reductions

@@ -16,8 +16,6 @@ tick, or stop in a state where a tick is a self-loop. See `modelcheck.liveness.g
 assumption.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator, Mapping
 from dataclasses import field

@@ -3,8 +3,6 @@
 The reference engine and the replay of counterexamples use `modelcheck.liveness.models.fairness_strength` instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch

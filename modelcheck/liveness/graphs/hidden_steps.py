@@ -15,8 +15,6 @@ the timeouts wait. A hidden timeout is not due there, because its messages may h
 run is a fair run of that graph. The converse does not hold, so a fair run of the extended graph is no counterexample.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Graphs of packed states, built by the compiled model. See `modelcheck/native/c/liveness.c`."""
 
-from __future__ import annotations
-
 import ctypes
 from array import array
 from collections.abc import Callable, Iterator, Sequence

@@ -8,8 +8,6 @@ The samples are states in which every process is up and connected. A dead end in
 after its restart, so that hides none. See `modelcheck/native/c/samples.c`.
 """
 
-from __future__ import annotations
-
 import ctypes
 import time
 from collections.abc import Callable, Iterator, Sequence

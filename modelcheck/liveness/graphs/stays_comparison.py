@@ -4,8 +4,6 @@ This tests the induction steps of both lemmas in `models.stays_abstraction`. The
 of the reference semantics, without the bit masks that the graphs use.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import replace
 from itertools import chain

@@ -1,7 +1,5 @@
 """The settling graph and the graphs of groups, which `models.stays_abstraction` defines. This binds `stays.c`."""
 
-from __future__ import annotations
-
 import ctypes
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager

@@ -1,7 +1,5 @@
 """Find the bottom SCCs of a timely graph, which hold the steady states of a `stays ... with a quorum`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import NamedTuple

@@ -10,8 +10,6 @@ Every state on a potential counterexample is therefore checked. Forced steps, wh
 ends of pauses, must lead from it to a tick or to a state that satisfies the property.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from oneleader.modelcheck.liveness.graphs.fair_scc import BEYOND, Edges, Flags, find_reachable

@@ -5,8 +5,6 @@ has its declared duration, or no process would ever have to act. Likewise, a mes
 to arrive instantly, or it would never have to be delivered.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

@@ -5,8 +5,6 @@ process that is down stays fixed while the others grow, so no state would ever r
 variables of its own process. If the property does not read such counters either, their values are irrelevant.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch

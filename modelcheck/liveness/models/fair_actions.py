@@ -5,8 +5,6 @@ tick. Each process gets an extra timer that fires at any moment within a tick, p
 and restarts. An input with parameters is left unchanged, because its arguments are unknown.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import assert_never

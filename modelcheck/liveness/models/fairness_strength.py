@@ -1,7 +1,5 @@
 """Look up the fairness assumption that applies to an action, and whether time waits for it."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.native.states.labels import Action, ActionKind
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.fairness import ActionClass, Fairness, Strength

@@ -4,8 +4,6 @@ A timer that a message can reset, as a heartbeat does, need not fire while such 
 messages change nothing else, they leave no step in the graph that would show this.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from oneleader.modelcheck.native.states.labels import Action, ActionKind

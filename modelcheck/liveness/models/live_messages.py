@@ -1,7 +1,5 @@
 """Remove the messages that can have no further effect, however far the counters grow."""
 
-from __future__ import annotations
-
 from functools import cached_property
 
 from oneleader.modelcheck.analysis.dead_messages import DeadMessages

@@ -6,8 +6,6 @@ property reads it, since no step does. Finally, processes can be down even if th
 about what the remaining processes can do.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The phases of a run, which determine the steps that are allowed."""
 
-from __future__ import annotations
-
 from enum import IntEnum
 
 from oneleader.modelcheck.semantics.model import StepKind

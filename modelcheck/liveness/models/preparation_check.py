@@ -4,8 +4,6 @@ Both engines search the same prepared model, so comparing them cannot show that 
 here are stated from the checked model and the property alone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import combinations
 

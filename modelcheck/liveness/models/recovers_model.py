@@ -1,7 +1,5 @@
 """Prepare the models in which a `recovers` property is checked and its counterexamples are replayed."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from oneleader.modelcheck.liveness.models.model_preparation import prepare_model

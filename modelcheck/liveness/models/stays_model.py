@@ -1,7 +1,5 @@
 """Prepare the model in which `modelcheck.liveness.searches.stays` checks a property."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 

@@ -19,8 +19,6 @@ A survivor that disagrees without being behind may have a change that is not com
 candidates and lacks a quorum itself, even in Raft. Such states are skipped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from functools import cache, partial

@@ -9,8 +9,6 @@ The first attempt treats every number as unknown, which is cheap. The second kee
 which shows dead ends that depend on a comparison, such as a node that rejects every message from an older term.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 from itertools import product

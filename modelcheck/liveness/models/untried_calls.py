@@ -13,8 +13,6 @@ An argument needs no such step in two cases:
   fair step may overwrite one large number with another, and merging the messages that carry one must not matter.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from functools import partial, reduce

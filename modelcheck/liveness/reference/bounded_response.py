@@ -3,8 +3,6 @@
 It is a fixed-point iteration: after `k` rounds, `late` holds the states from which `k` ticks can pass without the goal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.liveness.models.model_preparation import is_channel_bound

@@ -1,7 +1,5 @@
 """Extract a counterexample to `leads_to` from the state graphs of the reference semantics."""
 
-from __future__ import annotations
-
 from collections.abc import Container
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """A simple, slow reference implementation of `leads_to`, using the reference semantics and networkx."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import field
 

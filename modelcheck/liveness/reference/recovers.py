@@ -1,7 +1,5 @@
 """A simple, slow reference implementation of `recovers`, on the reference semantics."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import count

@@ -8,8 +8,6 @@ what makes the result unknown.
 Without a quorum, it is checked in all steady states that any run can reach after faults stop.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 from functools import partial
 from typing import NamedTuple

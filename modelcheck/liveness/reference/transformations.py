@@ -1,7 +1,5 @@
 """Reference implementations of what a compiled graph does to a state apart from taking steps."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch

@@ -18,8 +18,6 @@ The application may call any input at any rate, or never, unless a fairness assu
 each forced input that the deadline needs. A run that uses up the arguments within a bound counts as exceeding it.
 """
 
-from __future__ import annotations
-
 import ctypes
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence

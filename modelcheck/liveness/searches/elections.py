@@ -1,7 +1,5 @@
 """Determine, for all reachable states at once, whether a subset of the processes can still elect a leader."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass

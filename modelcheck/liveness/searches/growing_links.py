@@ -6,8 +6,6 @@ earlier than `delay` allows, which can hide a violation. A result in which no li
 An action or a `free` timer can fill a link of any capacity. A positive result then keeps `full_link` as its condition.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Withdraw a liveness verdict that may be given only because the search tried no larger arguments for an input."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

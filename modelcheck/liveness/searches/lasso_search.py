@@ -1,7 +1,5 @@
 """Search an explicit graph for a fair lasso. `modelcheck.liveness.searches.leads_to` builds the graph."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from oneleader.modelcheck.liveness.counterexamples.lassos import Lasso

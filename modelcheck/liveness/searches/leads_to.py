@@ -26,8 +26,6 @@ The application may call any input at any rate, or never, unless a fairness assu
 quotes those assumptions. A run that uses up the arguments within a bound counts as exceeding it.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Iterator, Mapping

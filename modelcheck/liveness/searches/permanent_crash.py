@@ -7,8 +7,6 @@ reads (see `modelcheck.liveness.models.crashed_counters`). A lasso is accepted o
 it by repeating its cycle (see `modelcheck.liveness.counterexamples.replay`).
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace

@@ -4,8 +4,6 @@ Each kind of property supplies a prepared model and its algorithm in two version
 the reference semantics.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress

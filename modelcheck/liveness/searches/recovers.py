@@ -16,8 +16,6 @@ property holds, further searches withhold inputs and old messages, and the resul
 messages alone, `reject_lost_messages` makes it a dead end. See `modelcheck.liveness.models.needs`.
 """
 
-from __future__ import annotations
-
 import time
 import typing
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -4,8 +4,6 @@ A property that passes is *tested*, and is not known to hold. A dead end is a vi
 are treated as in `recovers`.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from dataclasses import replace

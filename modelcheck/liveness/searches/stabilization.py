@@ -17,8 +17,6 @@ of `recovers ... within` (see `modelcheck.liveness.models.bounded_response_model
 is not a steady state.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import pairwise
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Test whether a connected quorum keeps a leader while the other processes run behind broken links."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import combinations, permutations
 from random import Random

@@ -3,8 +3,6 @@
 A run then consists of small integers, and a step costs a look-up instead of the evaluation of a handler.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Container, Iterable
 from itertools import chain

@@ -4,8 +4,6 @@ In a timed spec, a late run counts only once the reference semantics has repeate
 clocks to repeat it with. Their counterexample ends when faults stop, and the fixed trials from there show the miss.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace

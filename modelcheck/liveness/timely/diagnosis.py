@@ -1,7 +1,5 @@
 """Decide whether a trace ends in a stall, and describe that stall."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Derive one ordinary event of each kind from a spec, and count how often it deposes a settled leader."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator
 from dataclasses import replace

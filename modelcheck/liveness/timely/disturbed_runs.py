@@ -1,7 +1,5 @@
 """Simulate a run with a fault, a call of an input, or messages that are lost, held back or slow."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Collection, Container, Sequence
 from random import Random

@@ -4,8 +4,6 @@ All times are multiples of the cluster's own failover time, the *period*. The ru
 so a saved state reproduces its finding.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace

@@ -3,8 +3,6 @@
 The explanation comes from one timely run. It never decides a verdict.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections import Counter

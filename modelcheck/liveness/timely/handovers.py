@@ -3,8 +3,6 @@
 The runs have fixed seeds and numbers, so every command states the same figure for one model.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator
 from contextlib import suppress

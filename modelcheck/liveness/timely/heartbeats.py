@@ -1,7 +1,5 @@
 """Measure the time between the heartbeats of an idle leader, because not every timeout of a timer need send one."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from itertools import pairwise
 

@@ -3,8 +3,6 @@
 The slice may be too large, which only makes a test wait longer for the goal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import assert_never
 

@@ -1,7 +1,5 @@
 """Test recovery from the last state of a given run, such as a saved stall or a scenario."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from contextlib import suppress

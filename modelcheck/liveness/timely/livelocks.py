@@ -1,7 +1,5 @@
 """Decide whether some of the runs from one state never recover, and count them."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 `compare` simulates the generated code itself, which takes too long for every check. Tests compare the two.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping
 from contextlib import suppress

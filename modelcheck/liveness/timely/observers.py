@@ -1,7 +1,5 @@
 """Evaluate a property on numbered states, and tell whether a run still makes progress."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Sequence
 
 from oneleader.modelcheck.liveness.models.model_preparation import list_subjects

@@ -1,7 +1,5 @@
 """Measure for how long the goal of a `recovers` is false in one timely run with small message delays."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence

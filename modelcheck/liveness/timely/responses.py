@@ -4,8 +4,6 @@ The runs of one model are always the same. A counterexample ends when the time l
 confirms it.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from contextlib import suppress

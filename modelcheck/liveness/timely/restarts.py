@@ -1,7 +1,5 @@
 """Test a `stays ... with a quorum` against a process outside that quorum, which is down for a while and restarts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from random import Random

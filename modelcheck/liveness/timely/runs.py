@@ -1,7 +1,5 @@
 """Simulate one run of a cluster, in which timers keep their durations and messages are quick."""
 
-from __future__ import annotations
-
 import heapq
 import math
 from collections.abc import Callable, Collection, Sequence

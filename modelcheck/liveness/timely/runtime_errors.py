@@ -1,7 +1,5 @@
 """Find the steps to a runtime error that the timely runs have met. They record none, and ignore the bounds."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from random import Random

@@ -5,8 +5,6 @@ Time advances in units that divide every duration. All limits are closed interva
 time. The search ends only if the cluster is stuck in a small loop, as when a useless leader keeps sending heartbeats.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Look for a run in which two different processes lead, with the walks that need no compiler."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from random import Random
 

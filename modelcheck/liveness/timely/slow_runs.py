@@ -1,7 +1,5 @@
 """Repeat the slowest outage that the timely runs have measured, to explain it or to test a deadline with it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace

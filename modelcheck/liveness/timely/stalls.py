@@ -1,7 +1,5 @@
 """Look for stalls in some models, with a fixed seed and a budget of steps."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache, partial

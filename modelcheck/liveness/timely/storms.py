@@ -1,7 +1,5 @@
 """Find messages that answer each other forever, without any timeout."""
 
-from __future__ import annotations
-
 from random import Random
 
 from oneleader.modelcheck.liveness.timely.outages import Outage

@@ -1,7 +1,5 @@
 """Measure the outages of one `recovers`: after the crash of a settled leader, and from given random states."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Record a disturbed run, and select the steps that explain why it has deposed a leader."""
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Iterator
 

@@ -4,8 +4,6 @@ Each walk has its own rates of faults and inputs, as in swarm testing. Between t
 cluster that can settle reaches the states in which most of these bugs lie, such as a leader with committed data.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence

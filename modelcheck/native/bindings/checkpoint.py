@@ -1,7 +1,5 @@
 """Checkpoint a native search to a file while it runs, and resume from that file later."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Find the strongly connected components of a graph given as arrays. This is the binding of `components.c`."""
 
-from __future__ import annotations
-
 import ctypes
 from functools import cache
 

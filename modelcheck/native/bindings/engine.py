@@ -1,7 +1,5 @@
 """Run a compiled search in-process through ctypes, and convert its results to Python objects."""
 
-from __future__ import annotations
-
 import ctypes
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Observe a compiled model in single states. See `probe.c`."""
 
-from __future__ import annotations
-
 from ctypes import byref, c_uint8, c_uint32, c_uint64
 from typing import NamedTuple, Self
 

@@ -3,8 +3,6 @@
 The shard's files are anonymous, so nothing is left behind however the process ends.
 """
 
-from __future__ import annotations
-
 import ctypes
 import errno
 import os

@@ -5,8 +5,6 @@ real initial state, the reference semantics looks for a step into each class in 
 replayed by the reference semantics, and its processes keep their names throughout.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from oneleader.modelcheck.evidence.outcome import Hit

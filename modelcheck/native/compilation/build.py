@@ -1,7 +1,5 @@
 """Compile C into shared libraries, in the foreground or the background, and cache the results."""
 
-from __future__ import annotations
-
 import ctypes
 import errno
 import hashlib

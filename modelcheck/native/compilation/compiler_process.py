@@ -1,7 +1,5 @@
 """Run a compiler so that stopping it leaves neither processes nor files behind."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

@@ -4,8 +4,6 @@ TinyCC has no option for that, and a library without the mark asks for one. glib
 and earlier versions make the stacks of the whole process executable.
 """
 
-from __future__ import annotations
-
 import mmap
 import struct
 

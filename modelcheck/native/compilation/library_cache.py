@@ -1,7 +1,5 @@
 """Store compiled libraries, and evict the least recently used ones."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

@@ -3,8 +3,6 @@
 This is only an optimization. In a run without a `lookahead`, every model is prepared and compiled when it is needed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace

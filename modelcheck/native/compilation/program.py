@@ -4,8 +4,6 @@ A single unit is the fastest, because the compiler specializes the engine for th
 build, because the engine's library is the same for nearly all models and is compiled only once.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cached_property
 

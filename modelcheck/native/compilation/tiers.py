@@ -4,8 +4,6 @@ Most searches finish sooner than an optimizing compiler does. A model is therefo
 by TinyCC if that is installed, and attached to a copy of one optimized engine. A switch keeps the search's progress and
 does not affect its result; see `model_code.h`."""
 
-from __future__ import annotations
-
 import ctypes
 import re
 from array import array

@@ -6,8 +6,6 @@ signature only costs time. Two processes whose swap leaves the state unchanged a
 parts of the code are templates in the `canonical*.c` files.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.native.generation.rows import emit_row_address

@@ -1,7 +1,5 @@
 """Generate the C code that delivers, duplicates or loses in-flight messages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Translate a model to C. This module assembles the pieces that the other generators in this package produce."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 

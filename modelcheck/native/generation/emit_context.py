@@ -1,7 +1,5 @@
 """Define the context that the C generators share: row addresses, expression contexts and event functions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cached_property
 from typing import assert_never

@@ -6,8 +6,6 @@ bitwise operations. Any other condition is assumed to be possibly true. That is 
 conditions again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import assert_never
 

@@ -1,7 +1,5 @@
 """Translate spec expressions to C expressions. See `values` for the C representation of values."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import field, replace
 from typing import assert_never

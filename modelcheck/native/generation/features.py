@@ -11,8 +11,6 @@ Most of these features differ only in the progress of an election. Coarser views
 each pair by fewer variables, so that a new combination of application data stands out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import assert_never
 

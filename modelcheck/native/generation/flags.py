@@ -1,7 +1,5 @@
 """Generate C code for the flags that the environment controls: up, paused, and the side of a partition."""
 
-from __future__ import annotations
-
 from typing import assert_never
 
 from oneleader.modelcheck.native.generation.emit_context import EmitContext

@@ -1,7 +1,5 @@
 """Generate the C functions that `liveness.c` needs besides the steps: goal tests and state transformations."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Generate the C calls of event functions, with action labels if the search needs them."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.native.generation.emit_context import EmitContext
 from oneleader.modelcheck.native.generation.values import kind_name
 from oneleader.modelcheck.native.states.labels import RECOVER, ActionKind

@@ -4,8 +4,6 @@ A function works on a copy `y` of the acting process's row, and keeps its variab
 Bounds are checked only then, because the language applies them to the result of a step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from typing import NamedTuple, assert_never

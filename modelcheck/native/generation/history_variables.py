@@ -3,8 +3,6 @@
 Both become loops over the rows of a state that exit as soon as the result is known.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from oneleader.modelcheck.native.c_syntax import emit_bits

@@ -1,7 +1,5 @@
 """Generate the C helpers for messages, links and network partitions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.native.c_syntax import emit_if

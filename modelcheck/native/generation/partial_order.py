@@ -1,7 +1,5 @@
 """Generate the model-specific tables and macros that the C files of the partial-order reduction need."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import accumulate
 

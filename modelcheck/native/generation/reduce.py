@@ -1,7 +1,5 @@
 """Generate the C code that resets dead variables to their initial values and drops dead messages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import product
 from operator import or_

@@ -1,7 +1,5 @@
 """Generate the C functions that read and write the fields of rows, and that pack rows into states."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 `modelcheck.analysis.shiftable_numbers` determines the groups.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from math import prod
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Generate `model_expand`, the C function that computes all successors of a state."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from oneleader.modelcheck.native.generation.deliveries import from_links, from_set

@@ -3,8 +3,6 @@
 A signature is invariant under renaming. `canonical.py` uses both to map each state to the representative of its orbit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from itertools import combinations

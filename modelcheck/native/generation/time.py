@@ -3,8 +3,6 @@
 See `spec.lowering.clocks` and `modelcheck.semantics.reference` for the semantics.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.native.c_syntax import emit_bits

@@ -4,8 +4,6 @@ A boolean, enumeration value, number or process is an `int64_t`. `none` is NONE,
 set is a `uint64_t` with one bit per member. Maps have no C value, and are read entry by entry.
 """
 
-from __future__ import annotations
-
 import threading
 from itertools import count
 from typing import assert_never

@@ -1,7 +1,5 @@
 """Generate the C code for the steps of the environment: the faults and recoveries defined in `spec.environment`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import assert_never
 

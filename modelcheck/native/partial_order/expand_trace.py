@@ -1,7 +1,5 @@
 """Expand a path of stored states from a search with partial-order reduction into a trace of single steps."""
 
-from __future__ import annotations
-
 from ctypes import c_uint64
 from dataclasses import replace
 

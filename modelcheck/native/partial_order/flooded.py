@@ -1,7 +1,5 @@
 """Compile a model whose initial state is flooded. See `analysis.flooding`."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import replace
 from operator import or_

@@ -5,8 +5,6 @@ up to symmetry, dead variables and the fault counters. It is much shorter than t
 their messages.
 """
 
-from __future__ import annotations
-
 import sys
 from array import array
 from collections import defaultdict

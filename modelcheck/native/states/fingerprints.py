@@ -5,8 +5,6 @@ collide with probability exactly 2^-63 (Martin Dietzfelbinger, "Universal hashin
 variables via integer arithmetic without primes", STACS 1996).
 """
 
-from __future__ import annotations
-
 import hashlib
 
 FINGERPRINT_BITS = 63

@@ -4,8 +4,6 @@ The low 24 bits of a label are the action's number. The next bits are its sort, 
 tries them, so that deliveries come before timeouts. The remaining bits record which epochs the step shifted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from enum import IntEnum

@@ -1,7 +1,5 @@
 """Convert between states of the reference semantics and packed words."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.native.states.state_layout import OCCUPIED, WORD_BITS, Layout, Row, decode, encode

@@ -6,8 +6,6 @@ bounded faults. The packed state concatenates the used bits of all rows, and alw
 set.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from functools import cached_property
 from itertools import product

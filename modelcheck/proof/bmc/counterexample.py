@@ -5,8 +5,6 @@ minimized: messages and history that the step does not need are removed, and var
 where possible.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from functools import cached_property, partial
 from itertools import product

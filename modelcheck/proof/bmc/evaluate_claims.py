@@ -1,7 +1,5 @@
 """Evaluate claims in concrete states, and explain their violations."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cached_property, lru_cache, partial
 from itertools import product

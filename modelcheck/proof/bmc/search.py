@@ -10,8 +10,6 @@ that no k steps through non-violating states, whether reachable or not, lead to 
 Any step may call an input with any argument. The bounds of the checks do not apply.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Turn a configuration into the settings that the bounded model checker searches."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ A step is one of finitely many *choices*: a unit and the processes that take par
 inserting the step number into its text.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import product

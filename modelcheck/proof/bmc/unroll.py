@@ -1,7 +1,5 @@
 """Unroll the transition relation of a fixed-size protocol into SMT-LIB, one step at a time."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cached_property
 

@@ -1,7 +1,5 @@
 """Run an incremental Z3 session for the bounded model checker, with SMT-LIB text as its input."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from enum import Enum
 from typing import TYPE_CHECKING

@@ -3,8 +3,6 @@
 This is only advice. A clause is inductive here if every step preserves it, given that all clauses held before.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace

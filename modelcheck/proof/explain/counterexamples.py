@@ -1,7 +1,5 @@
 """Look for the reason why a spec cannot be proved: a real counterexample, or a counterexample to induction."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Sequence

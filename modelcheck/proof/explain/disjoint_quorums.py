@@ -1,7 +1,5 @@
 """Look for a cluster size at which two quorums do not intersect. No invariant can make up for that."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import combinations, islice, product

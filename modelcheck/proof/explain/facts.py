@@ -1,7 +1,5 @@
 """State the prover's results as facts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Proved, Refuted, Scope, choose_method

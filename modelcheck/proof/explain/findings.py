@@ -1,7 +1,5 @@
 """Collect what the attempts at one spec have found so far, and announce each result when it is proved."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Explain why the search has failed on a timed spec, and write the usual lease invariants with the spec's names."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.base.words import COLUMNS, format_section

@@ -5,8 +5,6 @@ is therefore a minimal set of clauses that excludes every counterexample to the 
 Sampled states let many false clauses pass, so the set is model-checked, and a run that refutes it becomes a sample.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Name the clause that probably keeps the solver from deciding a goal."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.proof.trusted.result import Proof

@@ -1,7 +1,5 @@
 """Write a certificate. A mistake here cannot make a claim true, because `recheck` rebuilds every obligation."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import asdict, replace
 from pathlib import Path

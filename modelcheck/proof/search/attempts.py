@@ -1,7 +1,5 @@
 """Prove the invariants that the searches propose, and keep the best result."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -4,8 +4,6 @@ The obligations of the theorem are about single steps, so they need only a few s
 clauses, and keeps the ones that are inductive.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 

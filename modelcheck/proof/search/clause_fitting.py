@@ -1,7 +1,5 @@
 """Read the clauses that were written for one version of a spec as a guess for another version."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Recognize an election to which the user has added application data, and a property about that data."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 from oneleader.modelcheck.proof.invariants.relational.frame_clauses import is_relational

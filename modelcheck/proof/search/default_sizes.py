@@ -1,7 +1,5 @@
 """Adapt the cluster sizes that a command uses by default to those that a spec's assumptions allow."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from oneleader.modelcheck.proof.search.attempts import DEFAULT_SIZES

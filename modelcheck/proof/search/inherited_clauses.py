@@ -1,7 +1,5 @@
 """Supply the clauses about the election, so that the user has to write only those about the application's data."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Pass on the intermediate results of a proof, which may be interrupted or go on for minutes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Inspect the obligations that an attempt left unproved, to decide whether more lemmas can help."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.trusted.encode.claims import MINORITY_CANNOT_ELECT
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError

@@ -1,7 +1,5 @@
 """Prove a spec without a search: from its own clauses, or from an invariant that is already stored."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Mapping

@@ -5,8 +5,6 @@ also handle networks that preserve order or never duplicate, so they come first 
 clauses are the last resort, except for leases: templates do not compare clocks, so these searches would be futile.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Generator, Iterator
 from contextlib import suppress

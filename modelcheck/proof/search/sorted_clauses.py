@@ -1,7 +1,5 @@
 """Select the induction over sorted runs for given clauses, one of which asks for it by calling `latest`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from itertools import filterfalse

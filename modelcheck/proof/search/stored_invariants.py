@@ -1,7 +1,5 @@
 """The invariants of the built-in specs and of earlier proofs. They are guesses, and are proved again on every use."""
 
-from __future__ import annotations
-
 import json
 import zlib
 from collections.abc import Iterator, Mapping

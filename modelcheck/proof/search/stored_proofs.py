@@ -3,8 +3,6 @@
 Unlike other invariants, they are used only for the same spec, because they are too slow to prove without their hints.
 """
 
-from __future__ import annotations
-
 import base64
 import lzma
 from dataclasses import replace

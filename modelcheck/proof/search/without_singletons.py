@@ -4,8 +4,6 @@ One lock server is part of a design, but one worker only keeps a check small. Th
 still inductive with several, the proof needs no such limit.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 

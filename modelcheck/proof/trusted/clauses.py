@@ -1,7 +1,5 @@
 """Append the clauses of an invariant to the text of a spec. A proof is about the result, which is parsed again."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import field, replace
 from functools import cached_property

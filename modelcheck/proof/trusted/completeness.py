@@ -1,7 +1,5 @@
 """Apply the accounting to the result of `prove`. Each function raises SourceMismatchError for an omission."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from oneleader.modelcheck.proof.trusted.accounting.outline import reject_omissions

@@ -4,8 +4,6 @@
 the version of Z3, so an answer is never applied to another query. Only definite answers are stored.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from oneleader.modelcheck.base.store.earlier_runs import Store, is_reuse_enabled

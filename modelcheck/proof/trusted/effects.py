@@ -1,7 +1,5 @@
 """Summarize what each handler tests, assigns and sends, with its procedures and `let` bindings inlined."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from functools import lru_cache
 from typing import assert_never

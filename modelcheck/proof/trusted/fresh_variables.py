@@ -9,8 +9,6 @@ give different identities. The caller must still use different indices for varia
 occurs free in the scope of the other.
 """
 
-from __future__ import annotations
-
 from enum import Enum, auto
 
 from oneleader.spec.protocol import Local

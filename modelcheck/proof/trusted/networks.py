@@ -1,7 +1,5 @@
 """Choose weaker network models on which a proof may be easier than on the assumed network."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from dataclasses import replace
 

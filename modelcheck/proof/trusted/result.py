@@ -1,7 +1,5 @@
 """Define the result of a proof attempt."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from enum import Enum, auto

@@ -1,7 +1,5 @@
 """Check that what a proof is about, after all of the prover's rewrites, means what the text of the spec says."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace

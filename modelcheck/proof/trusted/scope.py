@@ -1,7 +1,5 @@
 """Define the scope of a proof: its sizes and its assumptions about the network and faults."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting

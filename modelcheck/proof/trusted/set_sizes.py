@@ -1,7 +1,5 @@
 """Read comparisons of set sizes as linear inequalities, and restate the simple ones without counting."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Import the solvers' packages, and tell the user what to install if one is missing or does not start."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 from importlib import import_module

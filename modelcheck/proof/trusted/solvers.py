@@ -1,7 +1,5 @@
 """Wrap the SAT and SMT solvers. Each is imported on first use, because importing is slow and cvc5 is optional."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """State the properties that a proof covers, and those that it leaves unproved."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from oneleader.modelcheck.proof.trusted.encode.obligations import list_state_goals, list_step_goals

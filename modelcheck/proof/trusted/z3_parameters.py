@@ -3,8 +3,6 @@
 Z3 has no time limit for a single script: `(set-option :timeout ...)` sets that of the whole process.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Format the result of `prove` as lines of text."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import partial

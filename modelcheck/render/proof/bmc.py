@@ -1,7 +1,5 @@
 """Format the results of bounded model checking as text and as JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Annotated, Any, Literal, assert_never
 

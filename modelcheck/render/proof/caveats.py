@@ -1,7 +1,5 @@
 """List what a result of `prove` assumes, and what it does not cover."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace

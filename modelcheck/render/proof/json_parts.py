@@ -1,7 +1,5 @@
 """Define the parts of JSON that `prove` and `recheck` share."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """Say in plain words which steps and properties a failed proof has left open."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 
 from oneleader.modelcheck.base.words import format_section, join_words

@@ -1,7 +1,5 @@
 """Convert the result of `recheck` to JSON. The format is documented in `docs/schemas/recheck.schema.json`."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any, Literal
 
 from oneleader.modelcheck.proof.trusted.answers import EXIT_STATUS, HOLDS, NOT_CONFIRMED, WRONG

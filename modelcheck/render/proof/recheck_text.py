@@ -1,7 +1,5 @@
 """Format the result of `recheck` as lines of text."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Say in the result of `prove` what is proved to recover, and for which sizes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.proof.trusted.recovery.claims import ELECTION_CLAIMS, describe_inputs, group_goals_by_sizes

@@ -1,7 +1,5 @@
 """Convert the result of `prove` to JSON. The format is documented in `docs/schemas/proof.schema.json`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Annotated, Any, Literal
 

@@ -1,7 +1,5 @@
 """Word the warnings that the checks around a proof give rise to."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from oneleader.modelcheck.decide.derived_checks import drop_larger_sizes

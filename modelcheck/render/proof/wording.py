@@ -1,7 +1,5 @@
 """Provide the phrases that the results of `prove` and `recheck` share."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import assert_never
 

@@ -1,7 +1,5 @@
 """Convert the result of an upgrade check to JSON. `docs/schemas/upgrade.schema.json` describes the format."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any, Literal
 
 from msgspec import UNSET, UnsetType

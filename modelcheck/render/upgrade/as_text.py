@@ -1,7 +1,5 @@
 """Format the result of an upgrade check as text."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import assert_never

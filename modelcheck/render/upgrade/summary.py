@@ -1,7 +1,5 @@
 """The default output of `upgrade`: the short form of the report in `as_text.py`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import chain
 

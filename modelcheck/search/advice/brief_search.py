@@ -1,7 +1,5 @@
 """Search a variant of a violated model within a small budget, to explain the violation better."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from oneleader.modelcheck.base.run import OutOfTimeError

@@ -4,8 +4,6 @@ A handler, branch or `reachable` property is no gap if another of the spec's che
 raised by one in turn. That excuses a gap if the user has narrowed the check, and otherwise explains it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -3,8 +3,6 @@
 The run may call any input, with arguments within the bounds of the check.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import chain, count, groupby

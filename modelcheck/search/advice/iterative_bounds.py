@@ -3,8 +3,6 @@
 Each bound is raised separately. The bounds take turns, and the cheapest goes first.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace

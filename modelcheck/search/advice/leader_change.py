@@ -4,8 +4,6 @@ If no two different processes lead within the bounds, every property about two l
 searches of the verdict are not given this goal, because its history would weaken their reductions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace

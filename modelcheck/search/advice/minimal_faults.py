@@ -4,8 +4,6 @@ Sets are tried in order of size. More faults only add states and steps, so super
 Liveness properties are not monotonic in this way, and are not supported.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from itertools import combinations

@@ -4,8 +4,6 @@ Each name becomes an existential variable for any process that is interchangeabl
 therefore use symmetry, and its run is renamed afterwards.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

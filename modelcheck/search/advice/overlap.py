@@ -4,8 +4,6 @@ The result is only advice, so both questions are answered by sampling in the ref
 Random states show whether a property forbids two leaders, and random walks look for a run that has two.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from enum import Enum, auto

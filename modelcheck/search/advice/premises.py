@@ -5,8 +5,6 @@ each model searched exactly, up to the first witness. The searches of the verdic
 would weaken their reductions. Inputs are called at any time, with the arguments of the check.
 """
 
-from __future__ import annotations
-
 import math
 import random
 from collections.abc import Iterator, Sequence

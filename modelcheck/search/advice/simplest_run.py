@@ -4,8 +4,6 @@ The shortest run often has a fault only because that saves steps, as a restart d
 the run has is therefore withheld in turn. Unlike `minimal_faults`, this tries no other combinations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 

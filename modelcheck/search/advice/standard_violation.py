@@ -3,8 +3,6 @@
 A search stops at the shortest violation, which often concerns a minor property, although a longer run has two leaders.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Say what the checks never reach."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.base.words import join_words

@@ -1,7 +1,5 @@
 """Replace a random run to a dead end with the shortest one."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Repeat a violation that another command has found, so that it counts like one of the random walks."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Turn a runtime error of the timely runs into a violation, in bounds that are high enough for its run."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable, Sequence
 from dataclasses import replace

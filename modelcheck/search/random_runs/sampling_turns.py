@@ -4,8 +4,6 @@ Each turn starts again with the same seed and more walks. A model's result is th
 only one model at a time needs memory.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Iterator, Sequence

@@ -3,8 +3,6 @@
 The result depends only on the spec. It is cached unless it has a run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -4,8 +4,6 @@ Only sizes and bounds differ from the spec's checks. The faults, the founders an
 so that every run is one that the spec allows. A model's share does not depend on the request, so all commands agree.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace

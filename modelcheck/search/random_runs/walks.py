@@ -4,8 +4,6 @@ The walks use a fixed seed and no reductions, whose analyses have time limits. T
 the spec, and is cached.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -4,8 +4,6 @@ Random walks usually reach the remaining code and `reachable` properties. Otherw
 from the smallest, because nothing else can show that something is never reached.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -6,8 +6,6 @@ has. The result is then that of a complete plain search, apart from the statisti
 omitted messages reach.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

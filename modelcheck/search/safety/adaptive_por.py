@@ -1,7 +1,5 @@
 """Search a model with partial-order reduction (POR), after a plain search has shown that it is large."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 

@@ -3,8 +3,6 @@
 The native engine compiles the model to C and supports reductions. The Python engine is the fallback.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Iterator

@@ -4,8 +4,6 @@ The first part is a plain search, because that finds shortest counterexamples, a
 second build would. The second part uses the strongest reduction that keeps all witnesses.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

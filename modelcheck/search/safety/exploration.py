@@ -3,8 +3,6 @@
 For safety, the application may call any input at any time, or never. The verdict names the bounds on the arguments.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Choose the message types to flood, by trial searches. The choice cannot affect soundness."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 The types are chosen on a *pilot*: the same model with at most three processes of each type, and with low bounds.
 """
 
-from __future__ import annotations
-
 import json
 from contextlib import suppress
 from dataclasses import dataclass, field, replace

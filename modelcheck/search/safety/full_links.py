@@ -8,8 +8,6 @@ and a link is still full, the result has that capacity as a condition. It is unk
 the user has not chosen the bound.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ Most states of such a model differ only in their messages. No step reads a messa
 so the reference semantics needs to evaluate each step only once for each *core*: a state without its messages.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cache
 

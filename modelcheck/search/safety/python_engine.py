@@ -3,8 +3,6 @@
 This engine is the fallback for machines without a C compiler, and the oracle for testing the native engine.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 import time

@@ -3,8 +3,6 @@
 A violation that a walk finds is real, and its trace is shrunk. Finding none is weak evidence.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace

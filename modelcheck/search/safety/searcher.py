@@ -1,7 +1,5 @@
 """Run the safety searches of one model, which share an engine and the user's time limit."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import dataclass, replace
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 A brief breadth-first search may find the shortest one. Otherwise, the known run is edited.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Try the stages of a plan within their budgets, and add their evidence to the record."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Iterable, Sequence

@@ -4,8 +4,6 @@ This is only an optimization. The results are still taken in order, and one that
 verdict is the same as without it.
 """
 
-from __future__ import annotations
-
 import mmap
 import os
 import signal

@@ -1,7 +1,5 @@
 """Try a proof in a job, and let it end the searches and the random walks that it makes unnecessary."""
 
-from __future__ import annotations
-
 import mmap
 import time
 from collections.abc import Callable, Iterable, Sequence

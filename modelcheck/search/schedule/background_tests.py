@@ -3,8 +3,6 @@
 The runner takes their results at their own rows, so the order of the findings does not depend on the number of jobs.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Decide one check or one model, for the commands that build on the model checker."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from contextlib import suppress

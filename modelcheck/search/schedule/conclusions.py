@@ -1,7 +1,5 @@
 """Derive the verdicts of a request from its record, whether or not the plan has ended."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 

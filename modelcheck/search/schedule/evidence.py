@@ -3,8 +3,6 @@
 `answers` is trusted code. It accepts a search only for the very same model, and leaves a proof to `evidence.scopes`.
 """
 
-from __future__ import annotations
-
 from typing import assert_never
 
 from oneleader.modelcheck.evidence.facts import Proved

@@ -1,7 +1,5 @@
 """The plans without CPU budgets, whose results do not depend on the speed of the machine."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.liveness.check import is_plain_recovers

@@ -5,8 +5,6 @@ budget leaves the question to a later one. The stages without a time have a budg
 except for those that must finish the work. A check gets its verdict as soon as it and all earlier ones are decided.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Keep the best evidence for each question of a command, so that it can show what it knows at any time."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from typing import assert_never

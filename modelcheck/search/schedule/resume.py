@@ -1,7 +1,5 @@
 """Save each exploration of a check as it finishes, so that a resumed check can skip it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from oneleader.modelcheck.base.store.result_cache import NO_CACHE, CacheEntry

@@ -1,7 +1,5 @@
 """Work through a plan, and share its parallel rounds with worker processes."""
 
-from __future__ import annotations
-
 import math
 from contextlib import ExitStack, suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Define a request to the model checker, the work on each of its models, and the stages that do this work."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack

@@ -3,8 +3,6 @@
 The argument is followed only through plain copies. That gives a subset of what the language reference requires.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from oneleader.modelcheck.source_check.text.declarations import Declarations, iter_nodes

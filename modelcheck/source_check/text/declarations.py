@@ -1,7 +1,5 @@
 """Look up the declarations of a spec, and give its types their meaning."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import assert_never
 

@@ -4,8 +4,6 @@ Operands are evaluated even if they cannot change the result, because they can h
 `implies` and `if` skip one. In particular, a quantifier evaluates its body for every element.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import combinations, permutations, product
 from typing import Any, NamedTuple, assert_never

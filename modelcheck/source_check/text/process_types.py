@@ -5,8 +5,6 @@ and definitions that it calls, and as the sender of each message that it sends. 
 its receiver.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Define what a spec assumes about the network, faults and time, and which models its checks stand for."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Define how a process reacts to an event."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from enum import Enum
 from typing import NamedTuple, assert_never

@@ -4,8 +4,6 @@ A boolean, a number and `none` are the Python values. An enumeration value is it
 processes, and a tuple that has no declared type is a `tuple`. The other values have the classes below.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple, Self

@@ -1,7 +1,5 @@
 """Prepare two protocols for comparison by giving them the same processes, bounds, network and faults."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import product

@@ -1,7 +1,5 @@
 """Convert the comparison of two protocols to JSON. `docs/schemas/diff.schema.json` describes the format."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Annotated, Any, Literal
 

@@ -1,7 +1,5 @@
 """Format the comparison of two protocols as text."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from oneleader.addons.diff.describe import explain_divergence

@@ -4,8 +4,6 @@ Each step of the first protocol is taken in both, and the search continues while
 `oneleader.addons.diff.trace_inclusion` defines the semantics.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

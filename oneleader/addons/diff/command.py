@@ -1,7 +1,5 @@
 """`oneleader diff`: search for a behaviour that only one of two specs allows."""
 
-from __future__ import annotations
-
 import json
 import signal
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ A variable is dead if it is overwritten before it is read, and a message is dead
 Neither is observable, so pairs of states that differ only in them are merged.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import replace
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Explain a run that only one protocol has by describing what the other does instead."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The options of `diff`."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import Annotated

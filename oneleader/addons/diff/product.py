@@ -5,8 +5,6 @@ The product is not meant to be run as an ordinary protocol, because both sides m
 symmetry work on pairs of states.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import cached_property

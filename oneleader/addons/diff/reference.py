@@ -3,8 +3,6 @@
 This is the fallback when there is no C compiler, and the native search is tested against it.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The result of a search for a run that only one of two protocols has."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from oneleader.addons.diff.trace_inclusion import Event, InclusionProblem

@@ -1,7 +1,5 @@
 """Search for a run that only one of two protocols has, natively if possible and otherwise in Python."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from dataclasses import replace

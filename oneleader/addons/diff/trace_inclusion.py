@@ -12,8 +12,6 @@ This module is small and slow, and it defines what a difference is: every report
 `oneleader.addons.diff.c_model` searches faster and is tested against it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """`oneleader export`: translate a spec to TLA+, Murphi or Lean."""
 
-from __future__ import annotations
-
 from oneleader.addons.export.exporting import export
 from oneleader.addons.export.options import ExportOptions
 from oneleader.cli.output.console import exit_on_error, print_note, read, require_output, write

@@ -1,7 +1,5 @@
 """Export a spec to TLA+, Murphi or Lean."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any, Literal
 

@@ -1,7 +1,5 @@
 """`oneleader graph`: export the state graph of a small model."""
 
-from __future__ import annotations
-
 from oneleader.addons.export.exporting import build_model, has_several_sizes
 from oneleader.addons.export.options import GraphOptions
 from oneleader.cli.output.console import exit_on_error, fail, print_note, read_checked, write

@@ -1,7 +1,5 @@
 """Helpers that the exporters share: queries about the model instance, identifier allocation and source quoting."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import assert_never
 

@@ -1,7 +1,5 @@
 """Build the output of `oneleader export --to lean`: a theory, with proof hints taken from a certificate."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from pathlib import Path

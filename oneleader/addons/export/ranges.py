@@ -6,8 +6,6 @@ abstractly over intervals. This terminates because every loop in the language is
 over-approximation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import assert_never

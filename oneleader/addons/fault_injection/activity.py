@@ -4,8 +4,6 @@ Each report is known only to lie between two polls. Two events count as overlapp
 sequential, so a slow machine causes no false split brain.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import combinations, pairwise
 

@@ -1,7 +1,5 @@
 """Export the results as JSON. The structs define `docs/schemas/try.schema.json`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Annotated, Any
 

@@ -1,7 +1,5 @@
 """Format the result of a fault scenario as a timeline and a verdict."""
 
-from __future__ import annotations
-
 import shlex
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Model check the client-go spec with a program's durations, and turn its split-brain trace into a write order."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from oneleader.addons.fault_injection.activity import Judgement

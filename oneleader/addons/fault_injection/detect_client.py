@@ -1,7 +1,5 @@
 """Infer a program's election library and lease duration from the first bytes that it sends to its server."""
 
-from __future__ import annotations
-
 import re
 
 CAPTURE_BYTES = 32 * 1024

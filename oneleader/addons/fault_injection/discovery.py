@@ -1,7 +1,5 @@
 """The API discovery responses of the mock server, which advertise only Leases. Many clients request them first."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

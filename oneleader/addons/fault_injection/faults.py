@@ -3,8 +3,6 @@
 Times are in multiples of the program's lease duration, counted from the first fault.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from enum import Enum

@@ -1,7 +1,5 @@
 """Receive activity reports over HTTP, for programs that cannot append to a file."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Callable

@@ -1,7 +1,5 @@
 """Run one copy of the user's program across restarts, and collect its activity reports."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

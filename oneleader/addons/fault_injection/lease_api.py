@@ -3,8 +3,6 @@
 The tests compare its replies with those of a real kube-apiserver.
 """
 
-from __future__ import annotations
-
 import re
 import secrets
 import uuid

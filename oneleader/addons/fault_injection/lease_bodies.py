@@ -1,7 +1,5 @@
 """Decode the body of a request to the mock Lease API: JSON, YAML, protobuf, or a patch."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Serve the mock Lease API over HTTP, with a separate address and separate faults for each copy."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

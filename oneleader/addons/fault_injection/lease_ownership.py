@@ -4,8 +4,6 @@ Some electors rely on apply conflicts for mutual exclusion, so every write recor
 flattened here into a mapping from field paths, in the notation of `fieldsV1`, to values.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

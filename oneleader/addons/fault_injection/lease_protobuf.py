@@ -3,8 +3,6 @@
 A body is a four-byte prefix and an envelope, whose field 1 names the kind and whose field 2 is the object itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """The fields of a Lease, with their types and protobuf numbers, and the checks that kube-apiserver applies to them."""
 
-from __future__ import annotations
-
 import contextlib
 import enum
 import re

@@ -1,7 +1,5 @@
 """Errors of the mock Lease API, in the form of Kubernetes Status objects."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

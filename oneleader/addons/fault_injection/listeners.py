@@ -1,7 +1,5 @@
 """Loopback listeners, one per copy, so that faults can be injected for each copy separately."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import socket

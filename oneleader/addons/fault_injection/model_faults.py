@@ -4,8 +4,6 @@ Each simulation is a run of the reference interpreter. Messages arrive immediate
 fire as early as possible at some process types and as late as possible at the others, in every combination.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from enum import Enum

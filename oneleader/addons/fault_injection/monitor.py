@@ -1,7 +1,5 @@
 """Run the copies of a program against their server, poll their activity, and restart those that exit."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import tempfile

@@ -1,7 +1,5 @@
 """The options of `try`, which tests a user's program under injected faults."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated
 

@@ -3,8 +3,6 @@
 Bytes are forwarded unchanged. Data that a fault holds back is delivered later, as TCP does after a network recovers.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Generate random fault scenarios, and shrink those that fail."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from random import Random

@@ -1,7 +1,5 @@
 """Run fault scenarios concurrently, and shrink failing ones."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from dataclasses import field

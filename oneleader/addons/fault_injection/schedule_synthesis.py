@@ -1,7 +1,5 @@
 """Derive a fault scenario for a proxy from the run of a spec with the longest split brain."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from oneleader.addons.fault_injection.faults import FaultKind, ScheduledFault, SkipReason

@@ -1,7 +1,5 @@
 """The default fault scenarios for the mock Lease API and for connections to the user's own server."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

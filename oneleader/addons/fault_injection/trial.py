@@ -1,7 +1,5 @@
 """Run one fault scenario against the copies of a program."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import time

@@ -1,7 +1,5 @@
 """Enforce an order of Lease writes and replies. Early writes wait, and writes outside the order are rejected."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Sequence

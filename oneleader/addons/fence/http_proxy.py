@@ -1,7 +1,5 @@
 """An HTTP reverse proxy that checks fencing tokens and rejects writes from deposed leaders."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

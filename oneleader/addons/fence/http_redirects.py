@@ -1,7 +1,5 @@
 """Rewrite the URLs in a service's response headers, so that a client that follows them stays behind the fence."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from urllib.parse import SplitResult, urljoin, urlsplit
 

@@ -1,7 +1,5 @@
 """Poll the local sidecar to learn whether this host is the leader, and with which fencing token."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable

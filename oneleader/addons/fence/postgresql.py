@@ -3,8 +3,6 @@
 A proxy could not do this, because a newer leader could write between its check and the commit. The database makes the
 newer leader wait until the older one's transactions have ended."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from pathlib import Path

@@ -4,8 +4,6 @@ The triggers in `postgresql.sql` compare the tokens, so safety does not depend o
 leader. The proxy only ensures that no connection stays open with a token that will never be accepted again.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

@@ -1,7 +1,5 @@
 """The parts of PostgreSQL's wire protocol that a proxy needs: connection startup and message framing."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Mapping
 

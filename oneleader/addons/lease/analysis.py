@@ -1,7 +1,5 @@
 """The result of analyzing an elector's settings."""
 
-from __future__ import annotations
-
 from enum import IntEnum, auto
 
 from oneleader.addons.lease.settings import Settings

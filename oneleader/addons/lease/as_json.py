@@ -1,7 +1,5 @@
 """Format an analysis as JSON. `docs/schemas/lease.schema.json` is generated from these types."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Annotated, Any
 

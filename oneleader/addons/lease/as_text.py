@@ -1,7 +1,5 @@
 """Format an analysis as text."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from oneleader.addons.lease.analysis import Analysis, Question, TimeBound

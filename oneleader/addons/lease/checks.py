@@ -1,7 +1,5 @@
 """Run the model checker on one property of a lease spec, with the user's durations."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path

@@ -11,8 +11,6 @@ The times come from the formulas in `client_go_timing`. Each analysis also model
 - If the model checker finds it and rounding does not explain that, split brain is reported with the counterexample.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import count

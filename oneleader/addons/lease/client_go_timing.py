@@ -4,8 +4,6 @@ Each function returns true time in milliseconds, with clock drift taken in the u
 these formulas with the model checker, and the split-brain bound with a real kube-controller-manager.
 """
 
-from __future__ import annotations
-
 from fractions import Fraction
 from math import ceil, floor
 

@@ -1,7 +1,5 @@
 """`oneleader lease`: analyze the lease settings of a third-party elector."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence

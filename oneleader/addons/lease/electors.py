@@ -1,7 +1,5 @@
 """The electors whose lease expires on the server, and how their TTL maps to the timers of a built-in spec."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal

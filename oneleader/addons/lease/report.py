@@ -1,7 +1,5 @@
 """Combine the command line with the settings of a program, and hold the outcome for each program."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Analyze a TTL-based elector by model checking its spec, with binary search for the thresholds."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """The timing settings of an elector, and how they are parsed and printed."""
 
-from __future__ import annotations
-
 import re
 from math import gcd, isclose
 

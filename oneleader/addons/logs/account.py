@@ -1,7 +1,5 @@
 """Give an account of the elections, from the lines alone. Nothing that the search has assumed appears in it."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple

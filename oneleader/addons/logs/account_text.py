@@ -1,7 +1,5 @@
 """Describe the elections that the logs show, as a short table and a summary."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import groupby

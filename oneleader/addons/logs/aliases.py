@@ -1,7 +1,5 @@
 """Give each node one name, if its logs use several, such as an identifier and an address."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 
 import networkx as nx

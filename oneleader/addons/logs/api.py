@@ -1,7 +1,5 @@
 """Check the ordinary logs of a system against a spec."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable
 from os import PathLike

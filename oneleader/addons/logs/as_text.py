@@ -1,7 +1,5 @@
 """Describe the verdict of log validation as text."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 

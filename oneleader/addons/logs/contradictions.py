@@ -4,8 +4,6 @@ One pass over the facts finds the suspects. A spec may allow any of these, so a 
 no run explains it, even with gaps in place of all other lines. That takes the same time for logs of any length.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cache

@@ -4,8 +4,6 @@ Such a node matters only for the messages that it sends, so a quick search lets 
 each of them. This removes most of its states, such as those of a pre-vote that it can skip.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from oneleader.addons.logs.moves import Move, MoveTable

@@ -1,7 +1,5 @@
 """The exceptions of log validation."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.base.run import OutOfTimeError
 
 

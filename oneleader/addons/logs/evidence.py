@@ -1,7 +1,5 @@
 """Decide which of the lines that a map requires the given logs would have contained, since they may be filtered."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace

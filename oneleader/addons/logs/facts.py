@@ -5,8 +5,6 @@ every state that the line describes. A message is a vote if its sender has alway
 spec that stores no such name, it is a vote if it can elect its receiver.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from enum import Enum, auto
 from typing import NamedTuple

@@ -4,8 +4,6 @@ A vertex is a node's position in its timeline and its local state. An edge is a 
 logged, or an event that only describes the current state. A delivery is added once some edge sends its message.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Call each node by the name that its own logs use."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Check the lines that follow a rejection, so that one violation does not hide the rest of the logs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from itertools import islice

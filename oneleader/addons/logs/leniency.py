@@ -1,7 +1,5 @@
 """Give the logs the benefit of the doubt. A rejection stands only if it does not depend on how they were pasted."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial

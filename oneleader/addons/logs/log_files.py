@@ -1,7 +1,5 @@
 """Read log files, and work out which node wrote each of them."""
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_right
 from collections.abc import Iterator, Mapping, Sequence

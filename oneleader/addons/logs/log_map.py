@@ -1,7 +1,5 @@
 """Parse a log map: the TOML file that says what each kind of log line means in terms of a spec."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from collections.abc import Collection, Mapping

@@ -5,8 +5,6 @@ therefore a *shape*, which is the state without the counter, and a counter value
 counter value, packed into the integer `counter * form_count + form`, so that shifting a message is an addition.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from itertools import product

@@ -4,8 +4,6 @@ The clauses say that the chosen edges of each node form a path, and that a chose
 The order is checked afterwards: if the paths wait for each other, a clause forbids that and the solver runs again.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Sequence
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Count the reasons that the lines themselves give, such as why a vote was refused."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from string import Template

@@ -3,8 +3,6 @@
 A crash can undo a step of the node that logged it, but not the step of another node that caused it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ arrive. Every message is available that a node outside the window could send. Cy
 events still cannot be explained, no missing line can change that.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 from itertools import product

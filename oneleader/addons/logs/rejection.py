@@ -1,7 +1,5 @@
 """Describe a line that no run explains: the rule that it breaks, its neighbours, and the steps that lead to it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace

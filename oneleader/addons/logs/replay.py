@@ -1,7 +1,5 @@
 """Check a run with the reference semantics, independently of the search that found it."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
 

@@ -5,8 +5,6 @@ The script takes a `ScanRequest` as its argument and writes a list of `ScannedFi
 It imports only the standard library, so that it starts quickly.
 """
 
-from __future__ import annotations
-
 import bz2
 import gzip
 import io

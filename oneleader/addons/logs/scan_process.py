@@ -1,7 +1,5 @@
 """Run the scanner in a child process, within the time limit."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

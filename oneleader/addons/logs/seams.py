@@ -1,7 +1,5 @@
 """Find the line at which a pasted file may stop being the log of one node in the order of writing."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

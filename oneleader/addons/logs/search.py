@@ -5,8 +5,6 @@ If it fails, the search narrows the window, and then alternates between attempts
 then thorough, and attempts to refute the window.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Leave out the matching lines that belong to another group, or that break off in the middle of a value."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 

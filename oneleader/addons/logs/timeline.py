@@ -1,7 +1,5 @@
 """Turn the matching lines of one node into a timeline: its events in order, and the gaps between them."""
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_right
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Read the time of a log line. It can cast doubt on a rejection, but no run depends on it."""
 
-from __future__ import annotations
-
 import calendar
 import re
 from contextlib import suppress

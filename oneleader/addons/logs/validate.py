@@ -1,7 +1,5 @@
 """Check log files against a spec, and assemble the verdict."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The result of log validation. `docs/schemas/validate-logs.schema.json` is generated from these types."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 from msgspec import field

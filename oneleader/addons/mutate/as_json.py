@@ -1,7 +1,5 @@
 """Convert mutation testing results to JSON. `docs/schemas/mutate.schema.json` describes the format."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any, Literal, assert_never
 
 from oneleader.addons.mutate.classify import (

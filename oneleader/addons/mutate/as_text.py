@@ -1,7 +1,5 @@
 """Format mutation testing results as text."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.addons.mutate.classify import (

@@ -1,7 +1,5 @@
 """Classify a mutant as killed, surviving or equivalent, using model checking and trace inclusion."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """`oneleader mutate`: measure the strength of a spec's properties by mutation testing."""
 
-from __future__ import annotations
-
 import json
 import signal
 from collections.abc import Callable

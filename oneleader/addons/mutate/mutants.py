@@ -1,7 +1,5 @@
 """Generate the mutants of a spec by applying each source edit and keeping the valid, distinct results."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import replace

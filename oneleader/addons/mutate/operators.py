@@ -4,8 +4,6 @@ Only the protocol's behaviour and its definition of a leader are mutated, never 
 edit need not produce a valid spec; `oneleader.addons.mutate.mutants` discards those that do not.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from enum import Enum

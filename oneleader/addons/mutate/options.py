@@ -1,7 +1,5 @@
 """The options of `mutate`."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from oneleader.cli.options.builder import Option

@@ -1,7 +1,5 @@
 """Kill mutants without a state-space search, by checking that they still refine the spec's abstract spec."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol

@@ -1,7 +1,5 @@
 """Run mutation testing in parallel, locally or on a cluster, with a time limit and checkpointing."""
 
-from __future__ import annotations
-
 import signal
 import time
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """Convert a refinement result to JSON. `docs/schemas/refines.schema.json` describes the format."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any
 
 from oneleader.addons.refines.as_text import describe_unmatched_step

@@ -1,7 +1,5 @@
 """Format a refinement result as text."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import assert_never

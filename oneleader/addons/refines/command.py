@@ -1,7 +1,5 @@
 """`oneleader refines`: check that a spec refines an abstract spec."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from itertools import product

@@ -4,8 +4,6 @@ Every test here is sound but incomplete: an answer of false means only that noth
 been inlined, because a name can stand for different things in two specs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping
 
 import z3

@@ -3,8 +3,6 @@
 Processes and enumeration values are encoded as integers. An enumeration value has the same number in both specs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from itertools import product

@@ -13,8 +13,6 @@ observes means the same in both specs, so that it also holds as the full spec re
 If the full spec has a property of the same name, the two properties must say the same under the mapping.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from dataclasses import replace
 from functools import cached_property

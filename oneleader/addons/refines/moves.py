@@ -1,7 +1,5 @@
 """Encode every step of one process from an arbitrary state, with one formula per handler, argument and fault."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import cached_property

@@ -1,7 +1,5 @@
 """The refinement mapping from a spec to its abstract spec (the core)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import assert_never
 

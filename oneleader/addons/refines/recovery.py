@@ -4,8 +4,6 @@ The recovery prover may assume two kinds of invariant. Some are stated identical
 inherited. The others are proved here to be inductive relative to those.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace

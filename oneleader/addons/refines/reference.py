@@ -1,7 +1,5 @@
 """Check concrete steps against the core with the reference semantics, and search for a run with an unmatched one."""
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import field, replace
 

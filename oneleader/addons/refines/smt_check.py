@@ -1,7 +1,5 @@
 """Prove refinement with one SMT query per step: from any state, the step must match a step of the core."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import cached_property, partial

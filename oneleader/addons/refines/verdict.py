@@ -1,7 +1,5 @@
 """Check refinement for one cluster size after another, and combine the results."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 

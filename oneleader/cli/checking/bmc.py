@@ -1,7 +1,5 @@
 """`oneleader bmc`: search for safety violations by bounded model checking with an SMT solver."""
 
-from __future__ import annotations
-
 import json
 import signal
 import sys

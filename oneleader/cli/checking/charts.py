@@ -1,7 +1,5 @@
 """Print the charts of `check`: one for each violated property, of the run with the fewest kinds of fault."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """`oneleader explore`: serve the interactive explorer, or save a trace as a web page."""
 
-from __future__ import annotations
-
 import socket
 import webbrowser
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`oneleader check --find`: show the shortest run to a state."""
 
-from __future__ import annotations
-
 from typing import NoReturn
 
 from click.exceptions import Exit

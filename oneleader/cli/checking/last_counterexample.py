@@ -1,7 +1,5 @@
 """Say at the start of `check` whether the file's last counterexample still fails. No verdict depends on this news."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable

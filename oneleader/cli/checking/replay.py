@@ -1,7 +1,5 @@
 """`oneleader replay`: validate and display a saved trace."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext

@@ -1,7 +1,5 @@
 """`oneleader fmt`: format specs."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from click.exceptions import Exit

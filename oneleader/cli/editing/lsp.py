@@ -1,7 +1,5 @@
 """`oneleader lsp`: run the language server."""
 
-from __future__ import annotations
-
 import sys
 
 from oneleader.cli.options.specs import LspOptions

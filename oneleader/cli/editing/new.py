@@ -1,7 +1,5 @@
 """`oneleader new`: create a spec from a template."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from oneleader.cli.options.specs import NewOptions

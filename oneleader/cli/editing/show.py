@@ -1,7 +1,5 @@
 """`oneleader show`: print a spec."""
 
-from __future__ import annotations
-
 import sys
 
 from oneleader.cli.options.specs import ShowOptions

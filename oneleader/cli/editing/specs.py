@@ -1,7 +1,5 @@
 """`oneleader specs`: browse the built-in specs."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from textwrap import indent

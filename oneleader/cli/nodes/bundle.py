@@ -1,7 +1,5 @@
 """`oneleader bundle`: generate a node from a spec and package it as a wheel."""
 
-from __future__ import annotations
-
 import sys
 
 from oneleader import __version__

@@ -1,7 +1,5 @@
 """`oneleader demo`: run a local cluster of generated nodes and display it in the terminal."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import tempfile

@@ -1,7 +1,5 @@
 """The `--with-deployment` option. Users edit the deployment files, so they are never overwritten."""
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Apply the `without` parts of `--within` to a simulation, so that an excluded fault cannot make it fail."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from oneleader.cli.options.nodes import SimulateOptions

@@ -1,7 +1,5 @@
 """`oneleader generate`: generate a Python package that implements a spec."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress

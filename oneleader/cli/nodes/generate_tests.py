@@ -1,7 +1,5 @@
 """The `--with-tests` option, which generates property tests for the users of a generated package."""
 
-from __future__ import annotations
-
 import os
 import sys
 from functools import cache, partial

@@ -1,7 +1,5 @@
 """Refuse to build a node from a spec that is violated or undecided, and warn about its other problems."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """`oneleader run`: run a command under a lock, or under a node."""
 
-from __future__ import annotations
-
 import os
 import re
 

@@ -1,7 +1,5 @@
 """`oneleader run CONFIG`: generate a node, cache it and run it."""
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import os

@@ -1,7 +1,5 @@
 """`oneleader run URL`: run a command under a lock, or once per time slot."""
 
-from __future__ import annotations
-
 import logging
 import re
 import shutil

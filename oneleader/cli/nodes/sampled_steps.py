@@ -1,7 +1,5 @@
 """Sample steps of a model as test vectors for a generated package, using the package's own names."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """`oneleader simulate`: run generated nodes in a deterministic simulation with fault injection."""
 
-from __future__ import annotations
-
 import json
 import math
 import shlex

@@ -4,8 +4,6 @@ The checker takes every action whose guard is true, and tries every input. A nod
 configuration or its application asks for it.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path

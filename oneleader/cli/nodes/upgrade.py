@@ -1,7 +1,5 @@
 """`oneleader upgrade`: check that a cluster can switch from one spec to another."""
 
-from __future__ import annotations
-
 import json
 import math
 import shlex

@@ -1,7 +1,5 @@
 """The `--upgrades` and `--begin` options, for a package whose nodes replace those of another spec."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Mapping, Sequence
 from contextlib import redirect_stdout

@@ -1,7 +1,5 @@
 """`oneleader validate-trace`: check recorded executions against a spec."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

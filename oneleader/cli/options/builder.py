@@ -3,8 +3,6 @@
 The class defines the parser, `--help`, shell completion, and the value that the command receives.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import MISSING, Field, fields

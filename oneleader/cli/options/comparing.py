@@ -1,7 +1,5 @@
 """The options of `upgrade`, which compares two specs."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import Annotated

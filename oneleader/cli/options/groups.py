@@ -1,7 +1,5 @@
 """The sections in which `--help` lists the options of a command."""
 
-from __future__ import annotations
-
 COMMON, OTHER = "Common options", "Other options"
 COMMON_FLAGS = {
     "check": "--check --nodes --within --property --find --verbose",

@@ -1,7 +1,5 @@
 """Options that several commands share, and their shell completions."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path

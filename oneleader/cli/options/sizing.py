@@ -1,7 +1,5 @@
 """The options of the commands that compare cluster sizes and choose timeouts."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """The options of the commands that list, create and format specs."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated
 

@@ -2,8 +2,6 @@
 
 The workflow commands go to standard error, which the runner reads too, so that `--json` output stays valid."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Write files all or nothing, normally by renaming a temporary file. Links, pipes and devices are preserved."""
 
-from __future__ import annotations
-
 import errno
 import os
 import re

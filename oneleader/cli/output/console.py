@@ -1,7 +1,5 @@
 """Output, error reporting and exit handling shared by all commands."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

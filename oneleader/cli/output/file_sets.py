@@ -1,7 +1,5 @@
 """Write several files that belong together."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 

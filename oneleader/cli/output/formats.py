@@ -4,8 +4,6 @@ The command-line options take their choices from these tables. Renderers are imp
 only their names.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Report the progress of a command on standard error."""
 
-from __future__ import annotations
-
 import re
 import sys
 import time

@@ -1,7 +1,5 @@
 """Show the state of a proof that takes long."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 

@@ -4,8 +4,6 @@ A file may lack a receipt only because it comes from another machine or release.
 replaced, instead of being refused.
 """
 
-from __future__ import annotations
-
 import hashlib
 from contextlib import suppress
 from itertools import count

@@ -1,7 +1,5 @@
 """Save the run that `--trace` asks for, without losing a run that no command could find again."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """List the stages of a command for `--verbose`."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress

@@ -4,8 +4,6 @@ Within `show_status_when_slow`, the status appears without any help from the com
 any other output. A command can describe its current work with `oneleader.cli.output.progress`.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import signal

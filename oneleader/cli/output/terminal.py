@@ -5,8 +5,6 @@ writes its own escape sequences uses `unwrap_stream`, and must replace control c
 itself.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable
 from typing import Any, TextIO, cast

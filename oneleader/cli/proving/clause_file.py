@@ -1,7 +1,5 @@
 """Save the clauses that `prove` has found, in a file that it reads back with `--clauses`."""
 
-from __future__ import annotations
-
 import hashlib
 import shlex
 import sys

@@ -1,7 +1,5 @@
 """`oneleader prove`: prove safety with an inductive invariant."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures.process import BrokenProcessPool

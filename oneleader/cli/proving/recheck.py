@@ -1,7 +1,5 @@
 """`oneleader recheck`: verify a proof certificate."""
 
-from __future__ import annotations
-
 from click.exceptions import Exit
 
 from oneleader.api.rechecking import run_recheck

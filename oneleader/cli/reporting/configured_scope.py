@@ -1,7 +1,5 @@
 """Make sure that a report does not cover a configuration with which a generated node would refuse to start."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, replace
 
 from oneleader.api.errors import InputError, UndecidedSpecError, UnsafeSpecError

@@ -1,7 +1,5 @@
 """Read what the author of a report supplies besides the spec: a baseline, a configuration, an environment and notes."""
 
-from __future__ import annotations
-
 from dataclasses import fields, replace
 from pathlib import Path
 

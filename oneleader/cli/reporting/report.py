@@ -1,7 +1,5 @@
 """`oneleader report`: write a verification report as HTML, Markdown or PDF."""
 
-from __future__ import annotations
-
 import math
 import shlex
 import sys

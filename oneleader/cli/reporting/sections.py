@@ -1,7 +1,5 @@
 """Build the optional parts of a report by running other commands with their default options."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`oneleader report --check`: verify a report by recomputing it."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Run a command on several specs and directories, and summarize the results."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The `--disk` and `--on` options, for work that exceeds this machine's memory or cores."""
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Read the option `--given`. `check` uses this module, so it must be quick to import."""
 
-from __future__ import annotations
-
 from oneleader.cli.output.console import fail
 
 

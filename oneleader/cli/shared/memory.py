@@ -1,7 +1,5 @@
 """Parse the `--memory` option."""
 
-from __future__ import annotations
-
 import re
 
 from oneleader.cli.output.console import fail

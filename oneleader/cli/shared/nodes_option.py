@@ -1,7 +1,5 @@
 """The `--nodes` option of the commands that also take sizes and bounds with `--within`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from oneleader.api.checking import select_checks

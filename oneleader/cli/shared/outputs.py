@@ -1,7 +1,5 @@
 """Check the paths of all options that name an output, before a command starts its work."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import fields
 from itertools import permutations

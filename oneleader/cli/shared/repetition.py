@@ -1,7 +1,5 @@
 """Derive a command that repeats the current one from its parsed options, so that it can lack none of them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import fields
 from typing import Any

@@ -1,7 +1,5 @@
 """Open the run of a command from its `--jobs`, `--progress` and `--resume` options."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 from collections.abc import Callable, Iterator

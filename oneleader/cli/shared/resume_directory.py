@@ -1,7 +1,5 @@
 """Manage the `--resume` directory: its search checkpoints, and the record of their command, spec and version."""
 
-from __future__ import annotations
-
 import json
 from contextlib import suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Parse the options that the simulating commands share: the cluster size, timer durations and constants."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The default time limit of a command for which somebody waits."""
 
-from __future__ import annotations
-
 import dataclasses
 import math
 import os

@@ -1,7 +1,5 @@
 """`oneleader compare`: compare the fault tolerance and performance of cluster sizes."""
 
-from __future__ import annotations
-
 import importlib.util
 import shutil
 import sys

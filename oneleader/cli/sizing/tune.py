@@ -1,7 +1,5 @@
 """`oneleader tune`: choose timeouts by simulating failover times and spurious elections."""
 
-from __future__ import annotations
-
 import importlib.util
 import json
 import math

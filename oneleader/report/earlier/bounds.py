@@ -1,7 +1,5 @@
 """Read the bounds on the arguments of inputs from a report, whose release may have inferred lower ones."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

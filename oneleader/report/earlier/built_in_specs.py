@@ -1,7 +1,5 @@
 """Recognize the released texts of the built-in specs whose properties or assumptions have changed since."""
 
-from __future__ import annotations
-
 from oneleader.spec.source import Source
 
 RELEASED_TEXTS = {

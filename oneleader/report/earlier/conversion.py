@@ -1,7 +1,5 @@
 """Convert a computed report to the format and the statements of a stored one, so that the two can be compared."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from oneleader.report.changes import build_changes_section

@@ -1,7 +1,5 @@
 """Name the results of an earlier report that this version has corrected, although it confirms what they say."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.fault_tolerance.excuses import list_excuses

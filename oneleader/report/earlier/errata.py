@@ -3,8 +3,6 @@
 The earlier release is not run, so a match never shows that the report is unedited, and never changes the verdict.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sequence
 

@@ -3,8 +3,6 @@
 That figure promises less than any number of crashes.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from oneleader.modelcheck.fault_tolerance.models import build_scenario_model

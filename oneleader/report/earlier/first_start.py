@@ -1,7 +1,5 @@
 """Restore what earlier reports said about the start of a cluster. Before 0.10.0, a quorum could found it."""
 
-from __future__ import annotations
-
 import dataclasses
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Translate the messages of other commands that a report quotes into the words of format 1."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -3,8 +3,6 @@
 That format lists the spec's assumptions beside its claims, ignores some settings, and picks a cluster for each section.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from msgspec.structs import replace

@@ -3,8 +3,6 @@
 In that format, a property has its best result for any size, and the first claim is about safety alone.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import math
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Translate the formulas that a report quotes into those that releases up to 0.3.0 quoted for the same text."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -3,8 +3,6 @@
 That is the same as a network without loss. The two have the same states, because a monotonic set keeps every message.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

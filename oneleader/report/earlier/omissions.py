@@ -1,7 +1,5 @@
 """Recognize the reasons for which an earlier format lacks a section. A report that omits one only claims less."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.codegen.python.module import find_given_constant

@@ -1,7 +1,5 @@
 """Allow for the runs of another release, which can have other lengths although they are real."""
 
-from __future__ import annotations
-
 import re
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Read from a stored report what it covers, so that today's methods verify that and no more."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Restore the less specific statements of the releases up to 0.8.0, so that their reports can be verified."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from oneleader.report.claims import STATED_EXCLUSIVITY, disclaim_unstated_exclusivity

@@ -3,8 +3,6 @@
 Another build, solver or machine may decide what the author's left open. A violation is never discarded.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from itertools import pairwise

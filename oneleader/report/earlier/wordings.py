@@ -3,8 +3,6 @@
 Formats 1 and 2 embed no wording, so `templates/format_1` and `templates/format_2` preserve theirs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

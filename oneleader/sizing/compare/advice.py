@@ -1,7 +1,5 @@
 """Recommend a cluster size, or a placement in zones."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.needs import describe_needs, merge_needs
 from oneleader.sizing.compare.columns import Column, list_columns

@@ -1,7 +1,5 @@
 """Export a comparison as CSV, with one row per cluster size."""
 
-from __future__ import annotations
-
 import csv
 import io
 import math

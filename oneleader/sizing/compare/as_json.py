@@ -1,7 +1,5 @@
 """Export a comparison as JSON. The structs define docs/schemas/compare.schema.json."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any, Literal
 
 import msgspec

@@ -1,7 +1,5 @@
 """Render the detailed table of a comparison for the terminal. See `summary` for the default output."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sequence
 from textwrap import wrap as broken

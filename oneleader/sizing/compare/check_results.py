@@ -1,7 +1,5 @@
 """Model check one cluster size for a comparison, and state the result as facts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import field, replace
 

@@ -1,7 +1,5 @@
 """The alternatives between which the user of a comparison chooses."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from oneleader.sizing.compare.number_format import format_size

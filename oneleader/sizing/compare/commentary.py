@@ -4,8 +4,6 @@ Every sentence is derived from the results. Two sampled figures are reported as 
 intervals do not overlap.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from itertools import pairwise
 

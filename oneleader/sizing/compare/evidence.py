@@ -1,7 +1,5 @@
 """Say how the fault tolerance and the safety of each size are known."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from oneleader.sizing.compare.check_results import SafetyScope

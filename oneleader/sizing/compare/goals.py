@@ -1,7 +1,5 @@
 """Test the `recovers` properties of a spec with the round trips and the timers of a deployment."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 

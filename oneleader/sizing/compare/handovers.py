@@ -1,7 +1,5 @@
 """Measure the planned hand-overs of the compared clusters, in the same way as `check`."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Describe what the record of a comparison says about one size."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.models.needs import describe_needs
 from oneleader.modelcheck.semantics.initial_states import describe_cluster

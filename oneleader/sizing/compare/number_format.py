@@ -1,7 +1,5 @@
 """Format the figures of a comparison for display."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 

@@ -5,8 +5,6 @@ results, so the final results do not depend on them, unless they find a violatio
 A safety violation ends the plan. After the time limit, only the stages that `must_finish` still run.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Plot a comparison with matplotlib: six panels, each with the cluster sizes on the x-axis."""
 
-from __future__ import annotations
-
 import io
 import math
 from collections.abc import Callable, Sequence

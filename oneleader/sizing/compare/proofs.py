@@ -1,7 +1,5 @@
 """Prove safety, and that every quorum can elect a leader, for the sizes of a comparison."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace

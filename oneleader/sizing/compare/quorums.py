@@ -3,8 +3,6 @@
 Both are found by evaluating the spec's quorum definition on sets of processes in order of increasing size.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import combinations
 

@@ -1,7 +1,5 @@
 """Keep the best evidence for each cell of a comparison, so that it can show what it knows at any time."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from dataclasses import replace

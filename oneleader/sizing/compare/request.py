@@ -1,7 +1,5 @@
 """Define what a comparison is asked, and who receives its results before it ends."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from pathlib import Path

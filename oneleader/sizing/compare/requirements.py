@@ -1,7 +1,5 @@
 """Decide whether a spec can be compared, without importing the comparison itself."""
 
-from __future__ import annotations
-
 from oneleader.spec.protocol import Protocol
 
 

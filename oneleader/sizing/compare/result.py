@@ -1,7 +1,5 @@
 """The data classes that hold the results of a comparison and the assumptions behind them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Work through the plan of a comparison, and share its parallel rounds with other processes."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from contextlib import ExitStack, suppress

@@ -1,7 +1,5 @@
 """Check the safety of one size with fewer states than a search of all of them needs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import count, takewhile

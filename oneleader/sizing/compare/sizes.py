@@ -1,7 +1,5 @@
 """Count the processes of one cluster size, and choose the searches with which it is checked."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds

@@ -1,7 +1,5 @@
 """The methods of a comparison. Each fills some cells of the record, and starts no other."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 from dataclasses import replace

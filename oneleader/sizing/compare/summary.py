@@ -3,8 +3,6 @@
 The table has two parts, so that the fault tolerance can be shown while the simulations are still running.
 """
 
-from __future__ import annotations
-
 import math
 import textwrap
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Say whether the timers suit the round trips and the pauses, and which ones to configure if they do not."""
 
-from __future__ import annotations
-
 from oneleader.sizing.compare.as_table import wrap
 from oneleader.sizing.compare.number_format import format_rough_time
 from oneleader.sizing.compare.result import SCHEDULING_MARGIN, TimerAdvice

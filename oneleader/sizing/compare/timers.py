@@ -1,7 +1,5 @@
 """Decide whether the timers of a spec suit an environment, and otherwise let `tune` choose some."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial

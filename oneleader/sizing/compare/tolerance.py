@@ -1,7 +1,5 @@
 """Determine which crashes and partitions a cluster tolerates, and derive its availability."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from itertools import product

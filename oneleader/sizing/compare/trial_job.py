@@ -1,7 +1,5 @@
 """Simulate the elections of a comparison in the background, while its sizes are proved or searched."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Simulate generated nodes to measure failover after a leader crash and the message load when idle."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping
 

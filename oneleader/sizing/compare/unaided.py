@@ -3,8 +3,6 @@
 Each tolerated scenario names the inputs that it needs, so this takes no further search.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from oneleader.modelcheck.liveness.models.needs import Need, merge_needs

@@ -1,7 +1,5 @@
 """State the results of a comparison as facts, and name the grades that it requires."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

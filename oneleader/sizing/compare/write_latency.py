@@ -5,8 +5,6 @@ them writes to disk and replies. The write completes when the leader's disk writ
 replied form a quorum with the leader, by the spec's definition. All latencies are sampled independently.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from random import Random
 

@@ -1,7 +1,5 @@
 """Give a spec's own constant for zones the values that a placement describes."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """The fault tolerance, availability and write latency of a cluster whose nodes are spread over zones."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import accumulate, combinations, pairwise, product

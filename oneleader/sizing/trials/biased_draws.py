@@ -1,7 +1,5 @@
 """Proposal distributions for importance sampling, which make rare delays and losses more likely."""
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_right
 from functools import cached_property, lru_cache

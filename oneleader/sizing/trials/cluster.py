@@ -1,7 +1,5 @@
 """The operations that a trial needs from a simulated cluster, and their implementation with real replicas."""
 
-from __future__ import annotations
-
 import math
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence

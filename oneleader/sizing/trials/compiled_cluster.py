@@ -1,7 +1,5 @@
 """Run trials in `cluster.c`, which gives the same results as `ReplicaCluster` in a fraction of the time."""
 
-from __future__ import annotations
-
 import ctypes
 import weakref
 from array import array

@@ -4,8 +4,6 @@ Each distribution is sampled through its quantile function (inverse transform sa
 time, so importance sampling can bias that number and compute the weight of the result.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Sequence

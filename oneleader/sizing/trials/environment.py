@@ -1,7 +1,5 @@
 """Parse the options that describe the environment of a cluster."""
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from pathlib import Path

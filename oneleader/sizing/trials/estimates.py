@@ -3,8 +3,6 @@
 Only `estimate_mean` assumes a normal approximation of the sampled values.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Sequence
 from functools import lru_cache

@@ -17,8 +17,6 @@ is missed. The tests compare the estimates with a closed form, for rates from on
 years, and with plain sampling where that is feasible.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_right
 from collections.abc import Mapping, Sequence

@@ -6,8 +6,6 @@ Pauses of different processes may overlap or follow each other. A process may pa
 The rate follows from the distributions of the environment, so it needs no sampling. Times are rounded up throughout.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_right
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,5 @@
 """The samples collected for one timer setting, and the estimates derived from them."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import field

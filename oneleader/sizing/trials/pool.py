@@ -1,7 +1,5 @@
 """Run simulation tasks in parallel. The results depend only on the tasks, not on the number of workers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial

@@ -1,7 +1,5 @@
 """A self-contained task of a sweep, which runs a batch of trials for one setting."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import field, replace
 from random import Random

@@ -1,7 +1,5 @@
 """Define a timer setting and the grid of settings that a sweep tries."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Compute the steps of generated code for `cluster.c`, which asks for each pair of a state and an event only once."""
 
-from __future__ import annotations
-
 from array import array
 from collections.abc import Hashable, Mapping
 from typing import Any, assert_never

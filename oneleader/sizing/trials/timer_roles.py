@@ -1,7 +1,5 @@
 """Identify the election timer and the heartbeat timer of a spec."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from oneleader.spec import protocol as ir

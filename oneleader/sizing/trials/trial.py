@@ -4,8 +4,6 @@ The application calls parameterless inputs at random while its node does not lea
 parameters, so `tune` and `compare` name those beside their measurements.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import partial
 from random import Random

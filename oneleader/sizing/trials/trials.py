@@ -4,8 +4,6 @@ The nodes are the generated code, running in a `TrialCluster`. This module knows
 which one leads, with which token, and whether its leadership is confirmed.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """The simulated deployment environment: message latency and loss, disk write latency, and process pauses."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 

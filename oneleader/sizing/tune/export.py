@@ -1,7 +1,5 @@
 """Export the results of a sweep as JSON or CSV."""
 
-from __future__ import annotations
-
 import csv
 import io
 import math

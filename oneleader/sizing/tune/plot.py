@@ -1,7 +1,5 @@
 """Plot the results of a sweep. This is a separate module so that only plotting needs matplotlib."""
 
-from __future__ import annotations
-
 import io
 import math
 import textwrap

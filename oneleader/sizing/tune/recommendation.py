@@ -1,7 +1,5 @@
 """Choose the setting to recommend from the measured ones."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from oneleader.sizing.trials.measurements import Measurement

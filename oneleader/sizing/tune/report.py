@@ -1,7 +1,5 @@
 """Format the results of a sweep as a table and a written recommendation."""
 
-from __future__ import annotations
-
 import math
 import re
 import textwrap

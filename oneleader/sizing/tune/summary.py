@@ -1,7 +1,5 @@
 """The default output of `tune`: the recommendation, its figures and the simulated environment."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.base.words import format_section

@@ -1,7 +1,5 @@
 """Run an adaptive sweep: sample every setting briefly, then keep sampling the promising ones until they are precise."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import replace

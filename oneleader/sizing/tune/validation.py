@@ -4,8 +4,6 @@ The best of many samples tends to be a lucky one (selection bias). The reported 
 measurement. If that does not confirm the choice, the next best setting is tried.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Run the demo's nodes as local processes, poll their status, and inject faults into them."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import errno

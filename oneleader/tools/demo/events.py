@@ -1,7 +1,5 @@
 """Describe leadership changes by comparing successive snapshots of the nodes' tokens. This module does no I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple

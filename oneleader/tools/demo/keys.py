@@ -1,7 +1,5 @@
 """Read single key presses from the terminal while the event loop runs."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

@@ -1,7 +1,5 @@
 """A TCP proxy between two nodes, which simulates a cut link without a firewall."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 

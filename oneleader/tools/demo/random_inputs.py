@@ -3,8 +3,6 @@
 Usage: python -P random_inputs.py PACKAGE NODE.TOML
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import inspect

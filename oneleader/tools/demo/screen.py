@@ -1,7 +1,5 @@
 """Render the demo's terminal display."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Any, assert_never
 

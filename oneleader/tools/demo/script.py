@@ -1,7 +1,5 @@
 """Parse demo scripts such as `kill leader; wait; restart all`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Literal, assert_never, get_args

@@ -1,7 +1,5 @@
 """Run a demo session: observe the cluster, play scripts, handle keys and display the events."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

@@ -1,7 +1,5 @@
 """Explain why a demo ended before its script finished or a leader was elected."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from oneleader.spec.immutable import immutable

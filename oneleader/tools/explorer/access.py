@@ -1,7 +1,5 @@
 """Admit only the user who started the explorer. Other users of the machine can reach its port too."""
 
-from __future__ import annotations
-
 import secrets
 
 from starlette.requests import Request

@@ -1,7 +1,5 @@
 """Map the coverage points that a step takes to the source lines that it executes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import assert_never
 

@@ -1,7 +1,5 @@
 """Convert a trace to frames for the page: one per step, with the resulting state and the values of the properties."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import dropwhile
 

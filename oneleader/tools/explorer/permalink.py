@@ -1,7 +1,5 @@
 """Encode a position in a run, meaning its settings and steps, as a compact string for the page's URL."""
 
-from __future__ import annotations
-
 import base64
 import binascii
 import zlib

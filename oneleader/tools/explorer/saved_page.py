@@ -1,7 +1,5 @@
 """Export a run as a single HTML file that plays it without Oneleader or a network."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from html import escape

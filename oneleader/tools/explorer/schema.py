@@ -1,7 +1,5 @@
 """The JSON messages that the server sends to the page: runs, enabled steps and task results."""
 
-from __future__ import annotations
-
 import msgspec
 
 from oneleader.modelcheck.render.table_json import RowPart

@@ -1,7 +1,5 @@
 """The explorer's web server, which serves the page and its API. It keeps no state about a page."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """Build the model to explore from a spec text and the page's sizes, bounds, network, faults and timing."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import suppress

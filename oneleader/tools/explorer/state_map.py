@@ -1,7 +1,5 @@
 """Draw the state graph of a small model, merging states that agree on the chosen features into abstract states."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from statistics import fmean

@@ -1,7 +1,5 @@
 """List the enabled steps of a state under stable keys, and replay a run from its keys."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """The explorer's long-running tasks. Each runs in a worker process, so that it can be cancelled."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Literal, assert_never

@@ -1,7 +1,5 @@
 """Load runs from files: traces that a command saved, and logs that real nodes recorded."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from contextlib import suppress

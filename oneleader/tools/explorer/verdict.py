@@ -1,7 +1,5 @@
 """Run `check` for the page, and convert its table. Nothing here judges a result."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 

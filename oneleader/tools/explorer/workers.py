@@ -1,7 +1,5 @@
 """Worker processes for tasks. One is always kept ready, so that a new task never waits for an older one."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

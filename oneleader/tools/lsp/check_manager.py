@@ -1,7 +1,5 @@
 """Run the checks of open documents, store their results, and report their progress to the editor."""
 
-from __future__ import annotations
-
 import asyncio
 import uuid
 from collections.abc import Callable, Coroutine

@@ -1,7 +1,5 @@
 """Map the results of a check to source locations in the spec."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Compute completions at a position in a text that may be incomplete or invalid."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Unlike in that command, a syntax error in one line does not hide definite errors elsewhere.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Analyze a spec text: parse as much of it as possible, and resolve each name to its declaration."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Find the names in expressions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import assert_never
 

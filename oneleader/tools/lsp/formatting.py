@@ -1,7 +1,5 @@
 """Format a text as a small set of line edits, so that the editor's cursor stays in place."""
 
-from __future__ import annotations
-
 from difflib import SequenceMatcher
 
 from oneleader.spec.diagnostics import SpecError

@@ -1,7 +1,5 @@
 """Produce the hover text for names and keywords."""
 
-from __future__ import annotations
-
 from typing import assert_never
 
 from oneleader.spec.source import Span

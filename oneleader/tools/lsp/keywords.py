@@ -1,7 +1,5 @@
 """One-sentence descriptions of the language's keywords. See docs/reference/language.md for the details."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 WORDS: Mapping[str, str] = {

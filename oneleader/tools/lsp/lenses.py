@@ -1,7 +1,5 @@
 """Build the code lenses above each `check`, which check the spec, stop that or open the counterexample."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

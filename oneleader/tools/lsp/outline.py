@@ -1,7 +1,5 @@
 """Build the outline of a spec, for navigation in an editor."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import assert_never

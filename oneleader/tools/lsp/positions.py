@@ -4,8 +4,6 @@ An editor counts lines from 0 and columns in code units of its encoding, usually
 characters from 1. Both accept any line ending.
 """
 
-from __future__ import annotations
-
 from lsprotocol.types import Position, PositionEncodingKind, Range
 
 from oneleader.spec.immutable import immutable

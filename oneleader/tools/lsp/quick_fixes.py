@@ -1,7 +1,5 @@
 """Offer the replacements of diagnostics as quick fixes."""
 
-from __future__ import annotations
-
 from oneleader.spec.diagnostics import Diagnostic, Replacement
 from oneleader.tools.lsp.diagnostics import collect_diagnostics
 from oneleader.tools.lsp.document import Analysis, read

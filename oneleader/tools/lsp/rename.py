@@ -1,7 +1,5 @@
 """Rename a symbol at all of its occurrences."""
 
-from __future__ import annotations
-
 import re
 
 from oneleader.spec.source import Span

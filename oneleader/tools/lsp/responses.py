@@ -1,7 +1,5 @@
 """Build the LSP responses for the current text of a document."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from functools import cache

@@ -1,7 +1,5 @@
 """The language server, which registers the handlers of LSP requests and notifications with pygls."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import logging

@@ -1,7 +1,5 @@
 """Run `oneleader check` and `oneleader explore` as subprocesses of the language server."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -1,7 +1,5 @@
 """Data types for the names in a spec: their locations, scopes and possible meanings."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from enum import Enum

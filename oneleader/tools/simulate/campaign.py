@@ -1,7 +1,5 @@
 """Run simulations until one fails, and then shrink the failing run."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 

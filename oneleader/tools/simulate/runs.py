@@ -1,7 +1,5 @@
 """Run a simulated cluster for one seed or for many in parallel, and shrink a failing schedule."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Describe a simulated cluster and its environment, and generate random fault schedules for it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from itertools import product
 from typing import Any

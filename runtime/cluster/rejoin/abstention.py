@@ -1,7 +1,5 @@
 """Move a node to a higher term in which it votes for no other node, as rejoining and `tokens-above` do."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

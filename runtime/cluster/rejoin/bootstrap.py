@@ -14,8 +14,6 @@ The echoes also carry the peers' times of day, which are therefore later than th
 from the clock is founded only if all clocks agree, and its first term is the latest time that two of them have reached.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 
 import msgspec

@@ -1,7 +1,5 @@
 """Decide how a node can return after it has lost its state."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from oneleader.runtime.configuration.settings import Settings

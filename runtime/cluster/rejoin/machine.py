@@ -11,8 +11,6 @@ Births come from the time of day, so they do not say which incarnation is the la
 incarnation only if that has echoed a nonce which is newer than the last acceptance.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 import msgspec

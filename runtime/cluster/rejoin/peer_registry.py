@@ -10,8 +10,6 @@ A wiped node is indistinguishable from a new one while all nodes that ever heard
 `runtime.cluster.admission` keeps a founder with an empty state from taking any step.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import deque

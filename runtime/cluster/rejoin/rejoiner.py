@@ -1,7 +1,5 @@
 """Apply the rules of rejoining to a running node, both to rejoin and to answer peers that do."""
 
-from __future__ import annotations
-
 import logging
 import math
 from collections.abc import Callable, Mapping

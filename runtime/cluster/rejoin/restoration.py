@@ -5,8 +5,6 @@ leader that has counted an acknowledgement of the lost state has stored the entr
 has lost its own disk by then, its commit came before the end of round 1, and round 2 meets a node of that quorum.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Validate the values with which a node rejoins. The proof of rejoining covers every value of a variable's type."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 

@@ -13,8 +13,6 @@ A node persists the ages of its peers with its next write and when it is closed,
 A rollback goes undetected if no running peer both heard of the missing writes and still remembers them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Final, assert_never

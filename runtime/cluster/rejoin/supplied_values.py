@@ -4,8 +4,6 @@ No peer can tell such a node that it was under maintenance, for example. It may 
 if its votes do not depend on these values.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from typing import Any, Final, get_args

@@ -1,7 +1,5 @@
 """Helpers shared by all lock service clients: serialized calls with a deadline, watches, and optional imports."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import importlib

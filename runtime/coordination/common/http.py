@@ -1,7 +1,5 @@
 """An HTTP and JSON client for lock services, which tries several endpoints in turn."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import functools

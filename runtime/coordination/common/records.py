@@ -1,7 +1,5 @@
 """A lock on top of a record that supports compare-and-swap."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import secrets

@@ -1,7 +1,5 @@
 """Connections that the clients of one event loop share, so that their number does not grow with the number of locks."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import time

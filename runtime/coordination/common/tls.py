@@ -5,8 +5,6 @@ certificates are accepted as in Go: some Kubernetes clusters use an intermediate
 Python's default context requires.
 """
 
-from __future__ import annotations
-
 import functools
 import os
 import ssl

@@ -5,8 +5,6 @@ leases of earlier hosts, so it waits until the longest possible one has expired 
 combines the host's term with the number of the grant within that term.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Final
 

@@ -3,8 +3,6 @@
 Each request and each reply is one line of JSON. A connection carries one request at a time.
 """
 
-from __future__ import annotations
-
 import math
 from typing import Literal
 

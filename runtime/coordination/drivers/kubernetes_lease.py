@@ -1,7 +1,5 @@
 """The Kubernetes Lease object, as `runtime.coordination.kubernetes` reads and writes it."""
 
-from __future__ import annotations
-
 import math
 from datetime import UTC, datetime, timedelta
 from email.utils import parsedate_to_datetime

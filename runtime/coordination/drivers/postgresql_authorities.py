@@ -3,8 +3,6 @@
 The OpenSSL inside `psycopg[binary]` looks for them in a directory that exists only on the machine that built it.
 """
 
-from __future__ import annotations
-
 import os
 import ssl
 from collections.abc import Mapping

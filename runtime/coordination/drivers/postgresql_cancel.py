@@ -5,8 +5,6 @@ while holding the GIL, and its Python implementation makes it in a thread that d
 query by itself when the caller is interrupted, so the method is replaced rather than avoided.
 """
 
-from __future__ import annotations
-
 import ctypes
 from typing import Any
 

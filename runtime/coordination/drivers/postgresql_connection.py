@@ -1,7 +1,5 @@
 """A PostgreSQL connection whose statements can be abandoned at any moment, and the search for a writable host."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import socket

@@ -4,8 +4,6 @@ The SQLSTATE decides. libpq's own errors have none, and poolers give one code to
 by the fixed words with which they begin, so that the name of a role, a database or a host is never taken for a cause.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Call the functions of libpq that psycopg does not wrap, or that it calls while holding the GIL."""
 
-from __future__ import annotations
-
 import ctypes
 import functools
 import sys

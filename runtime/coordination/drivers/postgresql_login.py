@@ -3,8 +3,6 @@
 libpq reveals it only in its messages, which can be reduced to the SQLSTATE. psycopg does not wrap that setting.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ctypes
 import re

@@ -4,8 +4,6 @@ No state is kept in the server's session, so the statements also work through a 
 together with its settings and its commit, so a paused client never holds a row lock.
 """
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import math

@@ -1,7 +1,5 @@
 """Connect to a Redis or Valkey server, check that it is safe to use, and run Lua scripts on it."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import logging

@@ -1,7 +1,5 @@
 """The subset of the Redis protocol (RESP 2) that `runtime.coordination.redis` needs."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import ssl

@@ -1,7 +1,5 @@
 """A ZooKeeper session for `runtime.coordination.zookeeper`, which relays events from kazoo's threads to the loop."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import socket

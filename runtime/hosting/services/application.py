@@ -1,7 +1,5 @@
 """The requests with which a service in any language calls a node's inputs and watches its outputs."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import math

@@ -1,7 +1,5 @@
 """Serve the requests that reach a node through its control socket (see `runtime.hosting.services.control_socket`)."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import errno

@@ -10,8 +10,6 @@ A command that cannot see the process either uses `volume_socket`. Other systems
 directory.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import os

@@ -1,7 +1,5 @@
 """Carry out the `init` command, which founds a cluster with `bootstrap = "command"`."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 

@@ -18,8 +18,6 @@ considers itself leader:
 A client counts its lease from the time of its request, and gives up early enough to allow for clock drift.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

@@ -3,8 +3,6 @@
 They talk to the local node through a Unix socket (see `runtime.hosting.services.control_socket`).
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections.abc import Callable

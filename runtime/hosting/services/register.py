@@ -3,8 +3,6 @@
 Numbers are sent as decimal strings, because JavaScript and jq round a JSON number above 2^53.
 """
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 import msgspec

@@ -1,7 +1,5 @@
 """Reload a running node's files, for SIGHUP and for the `reload` command."""
 
-from __future__ import annotations
-
 import logging
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Carry out `confirm-restored` in the node."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import Callable, Mapping

@@ -5,8 +5,6 @@ control file, and the node listens only until the command has connected. A lock 
 leaves nothing behind if the command is killed.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import fcntl

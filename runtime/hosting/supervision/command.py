@@ -1,7 +1,5 @@
 """Supervise a child process that runs only while the node is leader."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

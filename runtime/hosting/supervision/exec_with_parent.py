@@ -4,8 +4,6 @@ A node that is killed cannot stop its command, while another node becomes leader
 kernel kill the command.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 import signal

@@ -1,7 +1,5 @@
 """What this process has inherited from its caller, without Python's changes, so that a command can inherit it too."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

@@ -1,7 +1,5 @@
 """Start a command under a `guardian`, and control it together with all of its descendants."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import math

@@ -1,7 +1,5 @@
 """Run a function whenever this process leads, and stop in the right order. The methods `lead` return these services."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import inspect

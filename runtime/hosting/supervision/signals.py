@@ -1,7 +1,5 @@
 """Turn the first SIGTERM or SIGINT into a request to stop, and end the process at the second."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

@@ -5,8 +5,6 @@ An application outlives its node, so a node whose disk fails releases the lock, 
 Its `Node` and its HTTP server report the failure until the node runs again, in this process or in another one.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import errno

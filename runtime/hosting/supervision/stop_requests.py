@@ -1,7 +1,5 @@
 """Decide whether `run` exits or starts its command again, after it has stopped that because leadership was lost."""
 
-from __future__ import annotations
-
 import signal
 import time
 

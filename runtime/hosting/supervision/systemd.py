@@ -1,7 +1,5 @@
 """Tell systemd when a standalone node is up, and feed its watchdog. See sd_notify(3)."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

@@ -7,8 +7,6 @@ The application therefore pauses briefly, which fails a liveness probe. Its node
 not, and which ends as soon as no other node leads (see `leadership.rest`).
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import AsyncIterator

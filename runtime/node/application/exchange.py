@@ -1,7 +1,5 @@
 """Apply an application's inputs to a replica, and publish the replica's stored outputs."""
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 from collections.abc import Callable, Iterable, Sequence

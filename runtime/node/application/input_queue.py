@@ -8,8 +8,6 @@ election may need an input.
 This is sound because the model lets an input arrive at any time.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from typing import Final, NamedTuple, Protocol

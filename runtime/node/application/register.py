@@ -1,7 +1,5 @@
 """Read and write a register on behalf of one leadership, by means of the input `write` and the output `committed`."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import math

@@ -1,7 +1,5 @@
 """Pass the latest snapshot of a node to readers in any thread or event loop, without ever waiting for them."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import inspect

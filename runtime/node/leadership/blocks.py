@@ -1,7 +1,5 @@
 """Track the leadership blocks that are running on a node, and report those that end too late."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

@@ -1,7 +1,5 @@
 """Tell the log, the peers and the application when a node gains or loses leadership."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable

@@ -4,8 +4,6 @@ In most specs, the input `transfer` ends the leadership. In others it only begin
 the node still leads, for example so that its application can finish a batch.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

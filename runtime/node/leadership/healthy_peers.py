@@ -3,8 +3,6 @@
 The block may be waiting for something that needs a leader, so a cluster without one might never recover.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from typing import Final

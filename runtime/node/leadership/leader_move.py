@@ -1,7 +1,5 @@
 """Move the leadership to a named node, at the request of any member."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import Callable, Collection

@@ -1,7 +1,5 @@
 """Track the terms whose `async with` blocks an application has entered, and cancel them when leadership is lost."""
 
-from __future__ import annotations
-
 import contextlib
 import logging
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Notice that the leader's work has stopped reporting progress, as systemd's watchdog does for a service."""
 
-from __future__ import annotations
-
 import logging
 import math
 from collections.abc import Callable

@@ -4,8 +4,6 @@ The old leader cannot try the next peer, because its hand-over has ended its lea
 note instead. A successor whose spec has ignored the request, such as a witness, then tells its peers.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from oneleader.runtime.protocol.notes import HandoverNote, RefusalNote

@@ -3,8 +3,6 @@
 A spec that prefers the node would otherwise take the leadership from a working peer after every short pause.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from typing import Final

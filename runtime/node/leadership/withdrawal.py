@@ -1,7 +1,5 @@
 """Keep a node out of leadership while it could not do the leader's work."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

@@ -1,7 +1,5 @@
 """Tell the peers whether this node has withdrawn, and pass on what they say to `replica.withdrawn_peers`."""
 
-from __future__ import annotations
-
 from typing import Final
 
 import msgspec

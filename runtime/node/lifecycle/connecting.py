@@ -1,7 +1,5 @@
 """Build the transport that a node's settings call for."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Take a node out of elections while its disk hangs, and stop it when its disk fails."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """What a node needs from the machine that it runs on. A test cluster replaces this, and nothing else in the wiring."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import AbstractAsyncContextManager

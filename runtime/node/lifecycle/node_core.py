@@ -1,7 +1,5 @@
 """Hold the parts of a running node, and keep its leadership and its application's blocks in step."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

@@ -1,7 +1,5 @@
 """Open, write, test and close a node's state file in threads, so that the event loop never waits for the disk."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import time

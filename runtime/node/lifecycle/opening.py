@@ -1,7 +1,5 @@
 """Open the parts of a node in order, and close them again."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

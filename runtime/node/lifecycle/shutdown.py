@@ -1,7 +1,5 @@
 """Take a node out of its cluster in an orderly way: transfer leadership, end its blocks, and release its grants."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager

@@ -1,7 +1,5 @@
 """Open a node's state file, or find out whether the node could open it."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import tempfile

@@ -1,7 +1,5 @@
 """Connect the parts of a running node: its transport, replica, lease layer and the handling of lost state."""
 
-from __future__ import annotations
-
 import logging
 import time
 from collections.abc import Callable

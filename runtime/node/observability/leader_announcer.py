@@ -1,7 +1,5 @@
 """Report who the leader is: to peers in notes, to operators in the log, and to programs through `Node.status`."""
 
-from __future__ import annotations
-
 import logging
 import time
 from asyncio import AbstractEventLoop

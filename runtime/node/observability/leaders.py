@@ -5,8 +5,6 @@ outside the protocol, because no protocol message carries this information in ev
 relay its announcement, for those whose link to it is broken. Nothing else is used to infer the leader.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Collection
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Decide whether a node is ready, so that a rolling restart may go on to the next node."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Measure a node's disk writes, and warn of those that are slow enough to endanger an election."""
 
-from __future__ import annotations
-
 import logging
 import math
 import time

@@ -1,7 +1,5 @@
 """Warn when the event loop is blocked for long enough to cost a node its leadership."""
 
-from __future__ import annotations
-
 import logging
 import time
 from typing import Any

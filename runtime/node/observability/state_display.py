@@ -1,7 +1,5 @@
 """Format a protocol state for display, with processes named as they are in the configuration."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The status snapshot that a node reports."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

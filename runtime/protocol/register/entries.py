@@ -1,7 +1,5 @@
 """Carry a register's entry in the answers to a rejoining node, and compare it with the one that a person has typed."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

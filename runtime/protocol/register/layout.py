@@ -1,7 +1,5 @@
 """Recognize a register by the names of its input and its variables."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final

@@ -5,8 +5,6 @@ the shortest election timeout after it *sent* a message that a quorum acknowledg
 given up on it when it was sent.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field

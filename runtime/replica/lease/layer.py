@@ -3,8 +3,6 @@
 The layer's messages are transport notes.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass

@@ -9,8 +9,6 @@ Any two quorums share a node, and that node's promise outlasts the lease and the
 therefore never act at once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 import msgspec

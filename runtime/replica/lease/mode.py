@@ -3,8 +3,6 @@
 A node acts only with grants unless it has `exclusive = false`.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """`oneleader diff` as people run it."""
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Runs that only one of two protocols has, in small protocols where anybody can see them."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.addons.diff import reference

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_murphi_specs.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from oneleader.modelcheck.search.models import build_models, describe_sizes

@@ -1,7 +1,5 @@
 """State counts of the reference semantics, which the tests of several exports compare with."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.semantics.explore import explore_reachable
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.renaming import count_orbits

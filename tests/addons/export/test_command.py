@@ -1,7 +1,5 @@
 """`oneleader export` as a person runs it."""
 
-from __future__ import annotations
-
 import re
 from functools import partial
 from pathlib import Path

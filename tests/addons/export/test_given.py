@@ -1,7 +1,5 @@
 """The TLA+ and Murphi exports reject `given` constants by name."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.addons.export.instance import InexpressibleError

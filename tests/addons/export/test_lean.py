@@ -1,7 +1,5 @@
 """Specs as Lean theories: their text, what they refuse, and what Lean's kernel says of them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

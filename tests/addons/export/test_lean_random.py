@@ -1,7 +1,5 @@
 """Lean reads what the exporter writes of random protocols: the state, the steps, the clauses."""
 
-from __future__ import annotations
-
 import random
 import re
 

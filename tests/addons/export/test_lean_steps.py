@@ -1,7 +1,5 @@
 """The steps that a Lean theory speaks of are those of the reference semantics: Lean shows it of sampled ones."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Iterator
 from pathlib import Path

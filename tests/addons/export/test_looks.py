@@ -1,7 +1,5 @@
 """Exports of properties that refer to messages in flight or to earlier leaders."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

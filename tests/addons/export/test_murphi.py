@@ -1,7 +1,5 @@
 """Rumur finds in our exports what the reference semantics finds in the protocol."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Rumur finds in the exports of the shipped specs what their checks promise."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

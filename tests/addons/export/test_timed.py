@@ -1,7 +1,5 @@
 """Protocols with time: the reference semantics, the native explorer, Rumur and TLC find the same."""
 
-from __future__ import annotations
-
 from functools import cache
 from pathlib import Path
 

@@ -1,8 +1,6 @@
 """TLC takes the invariants that we export for inductive ones where they are, and finds the step that breaks them
 where they are not."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """TLA+ exports of random protocols have the states, the orbits and the verdict of the reference semantics."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import HealthCheck, Phase, given, settings
 

@@ -1,7 +1,5 @@
 """TLC finds in the exports of the shipped specs what their checks promise."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_tla.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from oneleader.spec.protocol import Fault, FaultKind

@@ -4,8 +4,6 @@
 `recorded_replies.json`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

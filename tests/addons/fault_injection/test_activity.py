@@ -1,7 +1,5 @@
 """The conclusions about which copy was active, and the cases that stay undecided."""
 
-from __future__ import annotations
-
 from oneleader.addons.fault_injection.activity import Judgement, Line, Period, evaluate_activity
 
 

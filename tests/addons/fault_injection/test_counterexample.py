@@ -1,7 +1,5 @@
 """The run that the spec of client-go has with somebody's durations, and writes that come in its order."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """Which elector a program has, and with which lease, by what clients say first."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.addons.fault_injection.detect_client import ELECTORS, detect_elector, detect_lease

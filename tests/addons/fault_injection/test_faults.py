@@ -1,7 +1,5 @@
 """Schedules as they are written in a command."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.addons.fault_injection.faults import (

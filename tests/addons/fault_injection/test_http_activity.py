@@ -1,7 +1,5 @@
 """Work that the tested program reports through HTTP calls."""
 
-from __future__ import annotations
-
 import asyncio
 
 import httpx

@@ -1,7 +1,5 @@
 """Work that a program tells by what it prints."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import signal

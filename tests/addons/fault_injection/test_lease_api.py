@@ -1,7 +1,5 @@
 """The Lease API does with versions, uids and paths what the API server does."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The mock Lease API replies like a real kube-apiserver."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Iterator

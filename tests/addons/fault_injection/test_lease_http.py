@@ -1,7 +1,5 @@
 """An address of the Lease API, asked over HTTP while it is well and while it is not."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Awaitable, Callable

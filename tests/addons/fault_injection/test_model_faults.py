@@ -1,7 +1,5 @@
 """What a spec does when its leader is answered late, and what is played of that."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The way to a server of somebody's own: what passes, what is held back, and what is broken off."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import Awaitable, Callable

@@ -1,7 +1,5 @@
 """A failing scenario is shrunk, and is reported with the command that reproduces it."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 

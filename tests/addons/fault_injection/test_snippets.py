@@ -1,7 +1,5 @@
 """Run the snippets in `docs/other-tools/test-your-elector.md`, and check that each one reports work."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

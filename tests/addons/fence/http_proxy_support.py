@@ -1,7 +1,5 @@
 """Specs and helpers that `test_http_proxy.py` shares with other test modules."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_postgresql.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tests.runtime.fencing_support import Psql

@@ -1,8 +1,6 @@
 """A fencing proxy: what it hands on, and for how long an older leader's request may hold up a newer one's. The service
 behind it is a socket."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import sqlite3

@@ -1,7 +1,5 @@
 """The HTTP fence keeps redirects behind the proxy, with their token."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.addons.fence.http_proxy import Service, create_fencing_proxy

@@ -1,7 +1,5 @@
 """What a host may believe of its sidecar's answers, and of their absence."""
 
-from __future__ import annotations
-
 import asyncio
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """A fence in PostgreSQL: the text everywhere, what it does where a server is installed."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

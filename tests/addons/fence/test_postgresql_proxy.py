@@ -1,7 +1,5 @@
 """The proxy that sets the token, in front of a server that only records what it receives."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

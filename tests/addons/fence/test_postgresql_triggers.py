@@ -1,7 +1,5 @@
 """The PostgreSQL fence on a real server: partitions, inheritance, concurrent connections and upgrades."""
 
-from __future__ import annotations
-
 import itertools
 import subprocess
 import time

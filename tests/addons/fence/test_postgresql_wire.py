@@ -1,7 +1,5 @@
 """What a proxy reads of PostgreSQL's protocol, in bytes."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.addons.fence.postgresql_wire import (

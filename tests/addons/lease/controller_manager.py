@@ -3,8 +3,6 @@
 Usage: python -m tests.addons.lease.controller_manager LEASE RENEW RETRY (cut-off | lost-reply)
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys

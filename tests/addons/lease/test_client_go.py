@@ -1,7 +1,5 @@
 """The client-go formulas agree with the model checker and with a real kube-controller-manager."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 from itertools import product

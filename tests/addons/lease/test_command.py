@@ -1,7 +1,5 @@
 """`oneleader lease` from the command line: precedence of settings, exit statuses and JSON."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

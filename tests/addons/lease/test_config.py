@@ -1,7 +1,5 @@
 """`--from` finds the settings of each program, with their lines."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """`--from` uses only the settings that a program certainly receives, and names the sources that it did not read."""
 
-from __future__ import annotations
-
 import textwrap
 
 import pytest

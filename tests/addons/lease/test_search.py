@@ -1,7 +1,5 @@
 """The model-checked analysis of etcd, ZooKeeper, Consul and Redis, with durations that are quick to search."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """Parsing and formatting of durations and drift rates."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.addons.lease.settings import (

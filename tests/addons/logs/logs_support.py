@@ -1,7 +1,5 @@
 """Recorded logs, and ways to damage and to falsify them."""
 
-from __future__ import annotations
-
 import gzip
 import lzma
 import random

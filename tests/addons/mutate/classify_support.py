@@ -1,7 +1,5 @@
 """Specs and helpers that `test_classify.py` shares with other test modules."""
 
-from __future__ import annotations
-
 PROMISES = """protocol promises
 
 process node:

@@ -1,7 +1,5 @@
 """What becomes of mistakes in a small spec."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

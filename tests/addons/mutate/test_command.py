@@ -1,7 +1,5 @@
 """`oneleader mutate` as people run it."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Each mutant is a spec that differs from the original in one place, and reports that place."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

@@ -1,7 +1,5 @@
 """Mistakes in a spec that names a core."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.addons.mutate.classify import KilledMutant

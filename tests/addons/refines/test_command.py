@@ -1,7 +1,5 @@
 """`oneleader refines` as a person runs it."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A property is inherited only if everything that it observes means the same in both specs."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """What is proved to refine a core, and what must not be."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.addons.refines.as_text import report

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_verdict.py` shares with other test modules."""
 
-from __future__ import annotations
-
 CORE = """protocol core
 
 process node:

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_check.py` shares with other test modules."""
 
-from __future__ import annotations
-
 RAFT = "spec/protocols/raft.elect"
 LARGE = "6 nodes, term <= 4"
 """More states than any limit of these tests lets pass."""

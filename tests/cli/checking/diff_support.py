@@ -1,7 +1,5 @@
 """Specs and helpers that `test_diff.py` shares with other test modules."""
 
-from __future__ import annotations
-
 import json
 
 from jsonschema import Draft202012Validator

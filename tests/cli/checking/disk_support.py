@@ -1,7 +1,5 @@
 """Specs and helpers that `test_disk.py` shares with other test modules."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The advice with which `check` and `prove` qualify a verdict that could mislead."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

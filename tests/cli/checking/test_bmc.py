@@ -1,7 +1,5 @@
 """`oneleader bmc` as people and scripts run it."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

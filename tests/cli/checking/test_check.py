@@ -1,7 +1,5 @@
 """`oneleader check` as people and scripts run it: what it prints, and the status that it ends with."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """`oneleader check --disk`."""
 
-from __future__ import annotations
-
 import resource
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """The explorer as somebody uses it: a real server, and Chromium."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

@@ -1,7 +1,5 @@
 """`check` replays the last counterexample of a file first, and says whether it still fails."""
 
-from __future__ import annotations
-
 import threading
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`--on`: commands on a cluster of Ray."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

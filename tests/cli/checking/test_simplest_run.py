@@ -1,7 +1,5 @@
 """The charts of `check`: one for each violated property, of the run with the fewest kinds of fault."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,7 +1,5 @@
 """On a terminal, `replay` shows a run before it has confirmed the violation."""
 
-from __future__ import annotations
-
 import sys
 import threading
 

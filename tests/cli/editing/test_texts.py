@@ -1,7 +1,5 @@
 """`oneleader fmt`, `new` and `show` as people run them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Real nodes on this machine, for tests: their files, their processes, and what they say of themselves."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import signal

@@ -1,7 +1,5 @@
 """`oneleader bundle` as a person runs it, and the wheel in an environment without Oneleader."""
 
-from __future__ import annotations
-
 import hashlib
 import importlib.util
 import os

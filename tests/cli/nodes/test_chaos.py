@@ -1,7 +1,5 @@
 """Real nodes under faults for a few seconds; `make chaos` does it for an hour."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import os

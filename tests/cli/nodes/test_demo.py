@@ -1,7 +1,5 @@
 """`oneleader demo` as a person runs it: real processes, of which none is left."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

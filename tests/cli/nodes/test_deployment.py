@@ -1,7 +1,5 @@
 """`--with-deployment` as a person uses it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A node whose disk was emptied rejoins, and a new one takes part, whoever else is down."""
 
-from __future__ import annotations
-
 import sys
 import urllib.error
 import urllib.request

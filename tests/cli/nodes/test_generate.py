@@ -1,7 +1,5 @@
 """`oneleader generate` as a person runs it."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """`--with-tests` as a person uses it, and the tests as whoever receives them runs them."""
 
-from __future__ import annotations
-
 import ast
 import os
 import shutil

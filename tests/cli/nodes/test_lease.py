@@ -1,8 +1,6 @@
 """Services that want one lock, as real processes: whoever holds it is killed and paused, and what they wrote is looked
 at, and what their clients recorded."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from pathlib import Path

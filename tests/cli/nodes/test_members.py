@@ -1,7 +1,5 @@
 """Members change while real nodes run."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

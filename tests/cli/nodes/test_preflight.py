@@ -1,7 +1,5 @@
 """The check of a spec before nodes are generated from it."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader import api

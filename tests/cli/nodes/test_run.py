@@ -1,7 +1,5 @@
 """`oneleader run` makes a node once, and becomes it."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """A cluster that changes from one spec to another while it runs, and back."""
 
-from __future__ import annotations
-
 import re
 import sys
 from functools import partial

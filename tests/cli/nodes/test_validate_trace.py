@@ -1,7 +1,5 @@
 """`oneleader validate-trace` as a person runs it."""
 
-from __future__ import annotations
-
 import json
 from contextlib import ExitStack
 from pathlib import Path

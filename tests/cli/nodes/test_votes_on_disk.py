@@ -1,7 +1,5 @@
 """Every vote is on disk before it leaves: what a real node asks of the system, in which order."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

@@ -1,7 +1,5 @@
 """Commands never pass the control characters of a spec on to a terminal, a pipe or a page."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

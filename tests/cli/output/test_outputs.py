@@ -1,7 +1,5 @@
 """Where results are written: a file whole or not at all, and through to what is none."""
 
-from __future__ import annotations
-
 import os
 import resource
 import subprocess

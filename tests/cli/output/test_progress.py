@@ -1,7 +1,5 @@
 """The progress of a command whose standard error is not a terminal."""
 
-from __future__ import annotations
-
 import time
 
 import pytest

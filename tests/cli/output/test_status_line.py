@@ -1,7 +1,5 @@
 """The line that shows the progress of a slow command on a terminal."""
 
-from __future__ import annotations
-
 import io
 import sys
 import threading

@@ -1,7 +1,5 @@
 """Terminals and pipes that cannot show everything."""
 
-from __future__ import annotations
-
 import io
 import os
 import subprocess

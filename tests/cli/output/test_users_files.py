@@ -1,7 +1,5 @@
 """No option destroys a file of the user's. The cases come from the declarations of the options."""
 
-from __future__ import annotations
-
 from importlib import import_module
 from pathlib import Path
 

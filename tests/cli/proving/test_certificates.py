@@ -1,7 +1,5 @@
 """Three nodes on this machine have certificates that are made by their own command, and renewed while they run."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """`oneleader report` as a reviewer uses it: a page, and what another person finds when they check it."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 from functools import partial

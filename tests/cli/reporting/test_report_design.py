@@ -1,7 +1,5 @@
 """A report with a baseline, a node configuration and notes: what it shows, and which forgeries `--check` rejects."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from pathlib import Path

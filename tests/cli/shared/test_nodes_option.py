@@ -1,7 +1,5 @@
 """The options that all commands spell the same way: `--nodes` and `--no-progress`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """`--resume`: commands that are interrupted or killed, and go on."""
 
-from __future__ import annotations
-
 import codecs
 import hashlib
 import json

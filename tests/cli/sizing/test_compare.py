@@ -1,7 +1,5 @@
 """`oneleader compare` as a person runs it."""
 
-from __future__ import annotations
-
 import csv
 import importlib.util
 import io

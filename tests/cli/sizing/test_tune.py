@@ -1,7 +1,5 @@
 """`oneleader tune` as a person runs it."""
 
-from __future__ import annotations
-
 import csv
 import json
 import os

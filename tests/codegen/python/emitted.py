@@ -1,7 +1,5 @@
 """Load generated packages from their text, and compare them with the reference semantics."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path

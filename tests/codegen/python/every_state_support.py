@@ -1,7 +1,5 @@
 """Specs and helpers that `test_every_state.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps

@@ -1,7 +1,5 @@
 """Emitted modules beside the reference semantics, in every reachable state of shipped protocols."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.codegen.python.in_memory import load_modules

@@ -1,7 +1,5 @@
 """What an application asks an emitted node for: only what the spec's input can be asked for."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """Emitted packages as text: what is committed is what is emitted, and names and words of a spec stay what they are."""
 
-from __future__ import annotations
-
 import ast
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Emitted modules with one mistake each."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 

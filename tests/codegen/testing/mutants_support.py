@@ -1,7 +1,5 @@
 """Specs and helpers that `test_mutants.py` shares with other test modules."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The listed steps find what is wrong with a handler: mistakes are put into emitted modules one by one."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 

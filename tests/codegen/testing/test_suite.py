@@ -1,7 +1,5 @@
 """The tests that are written for a package, as text."""
 
-from __future__ import annotations
-
 import ast
 import shutil
 import subprocess

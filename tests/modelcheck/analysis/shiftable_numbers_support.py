@@ -1,7 +1,5 @@
 """Specs and helpers that `test_shiftable_numbers.py` shares with other test modules."""
 
-from __future__ import annotations
-
 COUNTER = """\
 protocol counter
 process node:

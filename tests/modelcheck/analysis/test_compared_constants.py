@@ -1,7 +1,5 @@
 """One assignment for each order of the constants behaves like all assignments with that order."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

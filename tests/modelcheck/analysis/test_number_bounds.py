@@ -1,7 +1,5 @@
 """What a check's bounds leave unbounded."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps

@@ -1,7 +1,5 @@
 """Numbers that are known to be above a limit, and no more."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import pytest

@@ -1,7 +1,5 @@
 """Which variables, messages and timers can make no difference, on protocols small enough to know it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Which numbers may be shifted, and what shifting them does."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

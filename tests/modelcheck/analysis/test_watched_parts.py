@@ -1,7 +1,5 @@
 """No reduction hides a step that changes only an unread part of a variable that a step property watches."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """How much memory is free, by what the system says of it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Deadlines and cancellation of a run context. The work here would not end by itself, so no test measures time."""
 
-from __future__ import annotations
-
 import math
 import pickle
 import signal

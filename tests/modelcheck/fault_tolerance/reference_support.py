@@ -1,7 +1,5 @@
 """Specs and helpers that `test_reference.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from oneleader.spec.protocol import Protocol, Row
 from oneleader.spec.typechecking.overrides import check_from
 from oneleader.spec.typechecking.typecheck import load

@@ -1,7 +1,5 @@
 """What a cluster survives: the compiled model against the reference semantics, on shipped and broken specs."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Sides that can never elect: what is shown is true, and enough is shown."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.fault_tolerance.isolation import never_elects

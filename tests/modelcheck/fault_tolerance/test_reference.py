@@ -1,7 +1,5 @@
 """The fault tolerance search, tested against known answers and against reachability in the whole graph."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import networkx as nx

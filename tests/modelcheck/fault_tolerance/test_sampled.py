@@ -1,7 +1,5 @@
 """Tests of random states agree with the search of all states, and `compare` never presents them as more than tests."""
 
-from __future__ import annotations
-
 import csv
 
 import pytest

@@ -1,7 +1,5 @@
 """The scenarios include every possible one exactly once, up to symmetry."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import permutations, product
 

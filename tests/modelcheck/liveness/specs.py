@@ -1,7 +1,5 @@
 """Small protocols about whose future there is something to say."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.reductions import ALL

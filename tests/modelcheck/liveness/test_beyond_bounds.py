@@ -1,7 +1,5 @@
 """Liveness at a bound: what is decided anyway, and what the summary advises if it is not."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Ctrl-C while the future is looked at takes nothing away that was found before."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.evidence.table import Answer

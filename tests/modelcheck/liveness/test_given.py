@@ -1,7 +1,5 @@
 """What comes of processes that are given different things: none of them stands for the others."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from unittest.mock import Mock
 

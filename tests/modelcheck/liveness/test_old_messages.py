@@ -1,7 +1,5 @@
 """Whether a `recovers` depends on messages that the default network never removes."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

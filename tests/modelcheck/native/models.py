@@ -1,7 +1,5 @@
 """Small protocols that between them use all of the language, for tests of the native explorer."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import Bound, Fault, Network

@@ -1,7 +1,5 @@
 """Partial order reduction: what only shows where several processes have taken invisible steps, and what it saves."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

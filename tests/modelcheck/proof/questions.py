@@ -1,7 +1,5 @@
 """Obligations goal by goal, so that each can be asked by itself whether anything could make it fail."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass, replace

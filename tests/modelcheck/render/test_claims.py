@@ -1,7 +1,5 @@
 """The short statement of a property must not claim more than its formula."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader import api

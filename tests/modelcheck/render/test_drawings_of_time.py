@@ -1,7 +1,5 @@
 """How runs in time are drawn: ticks one after another as one, who is paused as such."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from functools import cache

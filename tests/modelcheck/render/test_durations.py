@@ -1,7 +1,5 @@
 """Whether a run of an untimed spec contradicts the declared durations."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader import api

@@ -1,7 +1,5 @@
 """The output of a check of a spec whose messages take time."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.render.report import report
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
 from oneleader.modelcheck.traces.describe import describe_trace

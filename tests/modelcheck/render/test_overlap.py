@@ -1,7 +1,5 @@
 """The warning that nothing forbids two leaders at once."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader import api

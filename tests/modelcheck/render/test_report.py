@@ -1,7 +1,5 @@
 """What a verdict in words says of a check that looks twice at one size, and of what was found first."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.render.report import report
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Verdict

@@ -1,7 +1,5 @@
 """The warning about a limit in `timed` that lacks its fault, and about drift that lacks a limit."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

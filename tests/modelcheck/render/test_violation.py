@@ -1,7 +1,5 @@
 """The wording of a violation in the verdict line."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.render.violation import format_violation

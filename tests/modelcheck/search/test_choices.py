@@ -1,7 +1,5 @@
 """A handler may choose: each choice is a step of its own."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.evidence.table import Answer

@@ -1,7 +1,5 @@
 """Where not all processes are founders, one does not stand for another."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.evidence.table import Answer

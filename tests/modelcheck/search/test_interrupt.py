@@ -1,7 +1,5 @@
 """Ctrl-C and limits end a search, which then reports what it has explored."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """Removing any safeguard from the lease client gives a counterexample of a known length."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.evidence.table import Answer

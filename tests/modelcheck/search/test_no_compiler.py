@@ -1,7 +1,5 @@
 """Without a C compiler, a check does what the Python engine can finish and reports the rest as left out."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader import api

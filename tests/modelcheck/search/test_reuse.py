@@ -1,7 +1,5 @@
 """A check reuses a result only if the model, the options and the code are unchanged."""
 
-from __future__ import annotations
-
 import math
 import shlex
 from dataclasses import replace

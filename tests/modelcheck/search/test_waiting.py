@@ -1,7 +1,5 @@
 """A message that waits stays where it is, and what is behind it in a queue with it."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.evidence.table import Answer

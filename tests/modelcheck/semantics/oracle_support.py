@@ -1,7 +1,5 @@
 """Specs and helpers that `test_oracle.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.schedule.checks import Options
 from oneleader.modelcheck.semantics.model import Model

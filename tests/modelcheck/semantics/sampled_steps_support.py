@@ -1,7 +1,5 @@
 """Specs and helpers that `test_sampled_steps.py` shares with other test modules."""
 
-from __future__ import annotations
-
 FAILS = """protocol fails
 process node:
     durable count: int 0..2 = 0

@@ -1,7 +1,5 @@
 """Links that are cut: covered where messages may be lost, and refused elsewhere."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.render.report import describe_model_faults

@@ -1,7 +1,5 @@
 """Constants that processes are given: each way to begin is explored by itself."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.evidence.table import Answer

@@ -1,7 +1,5 @@
 """RaftElection.tla transcribed: its reachable states have been counted with TLC and by a search written by hand."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Quorums by their definition, and what a protocol is checked for."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.search.models import build_models

@@ -4,8 +4,6 @@ The sentences are those of section 5.2 of "In Search of an Understandable Consen
 Diego Ongaro and John Ousterhout, in their order; each is named by a few of its words. A demand looks at the end of a
 run that the reference semantics takes. The same run ends differently in a spec in which one place is changed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Each rule of the reference semantics, on protocols that are small enough to analyse by hand."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.search.models import build_models

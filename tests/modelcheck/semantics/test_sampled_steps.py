@@ -1,7 +1,5 @@
 """Samples of a model's steps: each is what the semantics takes, and together they leave no handler out."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

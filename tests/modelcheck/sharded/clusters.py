@@ -1,7 +1,5 @@
 """A cluster of Ray with several nodes, all on this machine."""
 
-from __future__ import annotations
-
 import gc
 import socket
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Searches in parts, and in one table, with all that has to be the same of them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pathlib import Path

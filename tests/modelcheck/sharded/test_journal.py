@@ -1,7 +1,5 @@
 """A sharded search resumes from its journal with any number of workers, however the previous run ended."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """On a cluster of several nodes, while workers and nodes are killed."""
 
-from __future__ import annotations
-
 import logging
 import os
 import re

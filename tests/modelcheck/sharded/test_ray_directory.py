@@ -1,7 +1,5 @@
 """The temporary directory of a local Ray cluster leaves room for Unix socket paths."""
 
-from __future__ import annotations
-
 import os
 import stat
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A lost worker costs a level."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A search in parts comes to what one in a single table comes to, however it is split, and whatever ends it."""
 
-from __future__ import annotations
-
 import os
 import resource
 import tempfile

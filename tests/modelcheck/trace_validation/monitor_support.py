@@ -1,7 +1,5 @@
 """Specs and helpers that `test_monitor.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from oneleader.runtime.simulation.world import Link
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.simulate.world import World, possible_faults

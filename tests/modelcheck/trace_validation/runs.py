@@ -1,7 +1,5 @@
 """Recorded runs for tests: simulated ones of real nodes, and hand-made ones; and what can be done to them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from random import Random

@@ -1,7 +1,5 @@
 """Runs in which members, or the specs of nodes, change."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The monitor validates each step of a simulated cluster against the model, and shrinks a failing run."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

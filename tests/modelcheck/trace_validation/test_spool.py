@@ -1,7 +1,5 @@
 """Validation with a temporary file gives the same results as in memory, and its memory does not grow."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

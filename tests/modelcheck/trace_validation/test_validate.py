@@ -1,7 +1,5 @@
 """Recorded runs: those of real nodes are behaviours of the model, and what is changed in one is found."""
 
-from __future__ import annotations
-
 import json
 import pickle
 from codecs import BOM_UTF8

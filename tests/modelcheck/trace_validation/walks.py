@@ -1,7 +1,5 @@
 """Random walks of the reference semantics, written down as nodes would: for any protocol, whatever its network."""
 
-from __future__ import annotations
-
 from functools import partial
 from random import Random
 from typing import Any

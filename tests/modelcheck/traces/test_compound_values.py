@@ -1,7 +1,5 @@
 """Runs show records and lists as a spec has them."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.search.schedule.checks import Options, run_check

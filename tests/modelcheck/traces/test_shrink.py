@@ -1,7 +1,5 @@
 """Steps that a run can do without."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN, list_checked_properties
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
 from oneleader.modelcheck.traces.shrink import shrink_trace

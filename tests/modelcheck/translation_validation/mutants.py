@@ -6,8 +6,6 @@ Most are derived from the syntax tree of emitted modules, one change at a time; 
 no change of one node comes to.
 """
 
-from __future__ import annotations
-
 import ast
 import copy
 import random

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_mutants.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from tests.modelcheck.translation_validation.mutants import (
     Mutant,
 )

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_since.py` shares with other test modules."""
 
-from __future__ import annotations
-
 SMALL = """protocol small
 process node:
     done: bool = false

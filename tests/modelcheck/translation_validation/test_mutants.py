@@ -1,7 +1,5 @@
 """Changed emitted text is found to be changed, or behaves the same for a reason that is written down."""
 
-from __future__ import annotations
-
 from itertools import islice
 
 import pytest

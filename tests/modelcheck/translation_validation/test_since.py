@@ -1,7 +1,5 @@
 """A timer that counts from when another was reset: emitted text that says another thing is found to."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.codegen.python.emitted import found_in, protocol_at, protocol_of, texts_of

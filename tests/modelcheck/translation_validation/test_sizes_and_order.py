@@ -1,7 +1,5 @@
 """Validation of generated code at small sizes, and of the order in which a step sends."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.api import CodeValidationError, generating

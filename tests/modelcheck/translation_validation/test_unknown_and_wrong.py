@@ -1,8 +1,6 @@
 """What is read of emitted text: what its reader does not know is refused, and text that looks right and is not is
 found."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

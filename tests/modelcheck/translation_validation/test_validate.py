@@ -1,7 +1,5 @@
 """How the solver is asked whether emitted text is the spec."""
 
-from __future__ import annotations
-
 import z3
 
 from oneleader.codegen.python.module import map_python_names

@@ -1,7 +1,5 @@
 """A small election, and what may become of it in the next version."""
 
-from __future__ import annotations
-
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check

@@ -1,7 +1,5 @@
 """Whether a cluster can change to another spec while it runs."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN

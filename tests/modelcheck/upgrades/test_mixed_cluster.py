@@ -1,7 +1,5 @@
 """Two specs in one text."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

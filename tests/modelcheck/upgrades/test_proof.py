@@ -1,7 +1,5 @@
 """That a cluster of two specs keeps one leader for each token, for any number of nodes."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.proof.prove import ProofOptions, prove

@@ -1,7 +1,5 @@
 """Each spec keeps its meaning in the mixed cluster, however it spells its names."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A process that ends when its service goes on without the leadership."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import threading

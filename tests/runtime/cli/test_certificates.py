@@ -1,7 +1,5 @@
 """Certificates are made where there are none, renewed for the same keys, and never overwritten unasked."""
 
-from __future__ import annotations
-
 import stat
 from collections.abc import Callable
 from dataclasses import replace

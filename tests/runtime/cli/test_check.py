@@ -1,7 +1,5 @@
 """What `--check` finds good, and what it finds wrong."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """How the command of an emitted package ends where no node can run, and what it calls itself."""
 
-from __future__ import annotations
-
 import logging
 import signal
 import socket

@@ -1,7 +1,5 @@
 """A node warns about peers whose configuration differs, and gives the remedy."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import shutil

@@ -1,7 +1,5 @@
 """A process that finds the state of one that ran another spec."""
 
-from __future__ import annotations
-
 import importlib
 import sqlite3
 import sys

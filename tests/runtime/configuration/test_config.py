@@ -1,7 +1,5 @@
 """The settings that a node accepts and those that it rejects."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Which durations of timers do together, and what a node says of those it has."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A configuration that all nodes share: who a node is comes from its command line."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import msgspec

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_client.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from tests.runtime.coordination.standins.http import Asked, Said, Standin
 
 

@@ -3,8 +3,6 @@
 The servers stop after the last test of the package, because their heartbeats would use CPU for the rest of the run.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from collections.abc import Iterator

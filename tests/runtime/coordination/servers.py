@@ -1,7 +1,5 @@
 """Real servers as only these tests need them."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import time

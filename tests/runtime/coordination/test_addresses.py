@@ -1,7 +1,5 @@
 """Lock services as lines of a configuration."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

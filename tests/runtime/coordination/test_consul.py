@@ -1,7 +1,5 @@
 """What is peculiar to locks kept by Consul, on a stand-in for its agent."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from types import SimpleNamespace

@@ -1,8 +1,6 @@
 """What every back end promises. etcd and ZooKeeper are real servers; Kubernetes and Consul are stand-ins:
 `test_real_servers` has the others."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import math

@@ -1,7 +1,5 @@
 """etcd, a real server: what is its own."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import urllib.error

@@ -1,7 +1,5 @@
 """The `file://` back end. `test_contract.py` also runs the contract's faults against it, through `file_server.py`."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 from types import SimpleNamespace

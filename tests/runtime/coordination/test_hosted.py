@@ -1,7 +1,5 @@
 """Locks that the leader of a group of real nodes hosts."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator

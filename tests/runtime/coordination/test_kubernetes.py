@@ -1,7 +1,5 @@
 """What is peculiar to locks kept by Kubernetes, on a stand-in for its API server."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import math

@@ -1,8 +1,6 @@
 """Many random calls of several clients, while requests and answers are lost or late: never do two believe that they
 hold the lock, tokens grow, and what was released is not granted again."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import Callable

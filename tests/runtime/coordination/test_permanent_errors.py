@@ -1,7 +1,5 @@
 """Whether an error is permanent does not depend on the names that its message quotes."""
 
-from __future__ import annotations
-
 import psycopg
 import pytest
 

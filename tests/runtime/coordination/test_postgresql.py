@@ -1,7 +1,5 @@
 """What is particular to the `postgresql://` back end. `test_contract.py` has the rest."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from pathlib import Path

@@ -1,8 +1,6 @@
 """What every back end promises, with a real API server of Kubernetes and a real agent of Consul, where these are
 installed. Elsewhere stand-ins have to do."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """A generated lease client on a lock service that is not a process of its protocol."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import re

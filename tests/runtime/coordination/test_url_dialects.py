@@ -1,7 +1,5 @@
 """The URLs that people paste from other libraries, and the rule that no message contains a password."""
 
-from __future__ import annotations
-
 import traceback
 
 import pytest

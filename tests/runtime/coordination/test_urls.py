@@ -1,7 +1,5 @@
 """URLs of lock services, with and without a separate lock name."""
 
-from __future__ import annotations
-
 import logging
 import re
 import tomllib

@@ -1,7 +1,5 @@
 """ZooKeeper, a real server: what is its own."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

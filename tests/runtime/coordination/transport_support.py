@@ -1,7 +1,5 @@
 """Specs and helpers that `test_transport.py` shares with other test modules."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import time

@@ -1,7 +1,5 @@
 """The back ends, each with a server, as the tests that all of them have to pass see them."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import itertools

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_http.py` shares with other test modules."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Awaitable, Callable

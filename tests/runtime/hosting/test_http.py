@@ -1,7 +1,5 @@
 """What a node answers over HTTP, with prometheus-client and without."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

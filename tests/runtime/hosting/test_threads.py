@@ -1,7 +1,5 @@
 """Leading from threads, without asyncio."""
 
-from __future__ import annotations
-
 import contextlib
 import threading
 from pathlib import Path

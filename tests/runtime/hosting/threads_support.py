@@ -1,7 +1,5 @@
 """Specs and helpers that `test_threads.py` shares with other test modules."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator
 from pathlib import Path

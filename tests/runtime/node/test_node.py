@@ -1,7 +1,5 @@
 """Nodes on loopback, with real sockets and files, as a service uses them."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from dataclasses import replace

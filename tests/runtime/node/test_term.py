@@ -1,7 +1,5 @@
 """A body of a leadership, and its cancellation."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 

@@ -1,7 +1,5 @@
 """A disk that loses power: what a program wrote, as strace saw it, and all that can be left of it."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

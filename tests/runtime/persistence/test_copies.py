@@ -1,7 +1,5 @@
 """Torn, reordered and damaged writes of the copies, at any alignment with the disk's sectors."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

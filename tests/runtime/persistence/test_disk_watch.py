@@ -1,7 +1,5 @@
 """The periodic test of the disk under a node's state."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Mapping

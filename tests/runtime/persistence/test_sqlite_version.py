@@ -2,8 +2,6 @@
 
 To test a real one, set ONELEADER_TEST_SQLITE to the path of its `libsqlite3.so.0` (Linux only)."""
 
-from __future__ import annotations
-
 import os
 import re
 import sqlite3

@@ -3,8 +3,6 @@
 Power cuts are not pulled plugs. A program's writes and syncs are recorded, and after each of them every set of writes
 that was not synced is taken away (of many writes, random sets; torn writes, at random sectors)."""
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import gc

@@ -1,7 +1,5 @@
 """Nothing that depends on a write takes effect before it, first for the queue alone and then for simulated nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from concurrent.futures import Future
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """What is counted: how elections ended and how long they took, and for how long a node knew that it led."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.generated.raft.messages import Heartbeat, HeartbeatAck, Vote

@@ -1,7 +1,5 @@
 """The order in which a replica's step takes effect, and what happens when a part of it fails."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

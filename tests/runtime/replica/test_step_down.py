@@ -1,7 +1,5 @@
 """A leader that stops leading because somebody asks for it: by a step of its spec, and another leads soon."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_cluster.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from oneleader.generated.raft.node import PROCESS

@@ -1,7 +1,5 @@
 """Emitted nodes of two specs in one simulated cluster, each of which changes to the other spec and back at restarts."""
 
-from __future__ import annotations
-
 import importlib
 import sys
 from pathlib import Path

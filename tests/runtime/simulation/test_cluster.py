@@ -1,7 +1,5 @@
 """Real replicas in a simulated world."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Schedules of faults: drawn, played and shrunk."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import pytest

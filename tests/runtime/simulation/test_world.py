@@ -1,7 +1,5 @@
 """The network and the disks of a simulated cluster."""
 
-from __future__ import annotations
-
 import math
 from random import Random
 

@@ -1,7 +1,5 @@
 """Certificates for tests, with the extensions that `openssl req` and `openssl x509` add by default."""
 
-from __future__ import annotations
-
 import contextlib
 import ssl
 from dataclasses import dataclass

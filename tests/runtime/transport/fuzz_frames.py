@@ -6,8 +6,6 @@ runs for as long as it is let with atheris (`pip install atheris`); without it, 
 `[seed [inputs]]`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import importlib
 import sys

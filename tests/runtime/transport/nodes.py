@@ -1,7 +1,5 @@
 """Nodes of a small cluster on this machine, for tests."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager

@@ -1,7 +1,5 @@
 """Addresses are read as they are written, and what is none is explained."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Bodies come out of a stream as they went in, however it is cut; and no stream does any harm."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 from hypothesis import given

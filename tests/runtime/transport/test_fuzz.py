@@ -1,7 +1,5 @@
 """A few thousand of the inputs of the fuzz harness."""
 
-from __future__ import annotations
-
 import asyncio
 
 from tests.runtime.transport.fuzz_frames import SEEDS, throw, throw_mutated

@@ -1,7 +1,5 @@
 """Two nodes identify each other or give the reason for a refusal, and no input makes the handshake raise."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import msgspec

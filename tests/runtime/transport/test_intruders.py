@@ -1,7 +1,5 @@
 """What those do who are no nodes, or broken ones: they are cut off, counted, and disturb nobody."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 

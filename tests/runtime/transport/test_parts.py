@@ -1,7 +1,5 @@
 """The small parts: what waits for a peer, when it is dialled again, what is logged, what is counted."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import logging

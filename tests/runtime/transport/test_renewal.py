@@ -1,7 +1,5 @@
 """Renewed certificates are taken while a node runs, and only such as others take."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import shutil

@@ -1,7 +1,5 @@
 """Nodes talk over real sockets: payloads arrive in order, peers come and go, and those who do not belong stay out."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable

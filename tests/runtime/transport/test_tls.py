@@ -1,7 +1,5 @@
 """With TLS, a node's certificate determines its identity, and the files are reloaded without a restart."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import ssl

@@ -1,7 +1,5 @@
 """Comparisons made up for tests of what is shown of them."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.evidence.facts import Fact, Method, Proved, Scope, Searched
 from oneleader.modelcheck.evidence.scopes import proves_size

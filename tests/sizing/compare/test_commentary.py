@@ -1,7 +1,5 @@
 """Sentences follow from the figures, and change with them."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """A proof that calls an input, or that has another goal, counts only for what it shows."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader import api

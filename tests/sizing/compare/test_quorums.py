@@ -1,7 +1,5 @@
 """Quorums and acknowledgements by the spec's own definition. The formulas of majorities stand here and nowhere else."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.search.models import build_model

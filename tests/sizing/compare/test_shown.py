@@ -1,7 +1,5 @@
 """The table, the JSON, the CSV and the figure of one comparison."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

@@ -1,7 +1,5 @@
 """Fault tolerance is derived from the engine's answers, and availability matches the binomial formula."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from math import comb
 

@@ -1,7 +1,5 @@
 """What trials come to."""
 
-from __future__ import annotations
-
 import math
 import pickle
 from collections.abc import Iterator

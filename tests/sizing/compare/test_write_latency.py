@@ -1,7 +1,5 @@
 """The simulated write latency matches order statistics."""
 
-from __future__ import annotations
-
 import math
 from math import comb
 

@@ -1,7 +1,5 @@
 """What is drawn otherwise is weighed for just that."""
 
-from __future__ import annotations
-
 import math
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """The compiled simulator gives exactly the results of the replicas that a deployed node runs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial

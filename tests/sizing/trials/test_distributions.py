@@ -1,7 +1,5 @@
 """Distributions of times: their quantiles, their texts, and files of round trips."""
 
-from __future__ import annotations
-
 import math
 from pathlib import Path
 from random import Random

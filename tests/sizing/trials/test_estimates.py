@@ -1,7 +1,5 @@
 """Intervals: known values, and that they cover what they say they cover."""
 
-from __future__ import annotations
-
 import math
 from random import Random
 

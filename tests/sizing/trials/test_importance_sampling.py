@@ -1,7 +1,5 @@
 """What is forced and weighed gives what would be found by waiting."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from typing import Any

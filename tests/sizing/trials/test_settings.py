@@ -1,7 +1,5 @@
 """Which timeouts are tried."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.sizing.trials.distributions import Constant, Exponential, Uniform

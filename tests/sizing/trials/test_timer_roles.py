@@ -1,7 +1,5 @@
 """Which timers are tuned."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.sizing.trials.timer_roles import TimerRolesError, infer_timer_roles

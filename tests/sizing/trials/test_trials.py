@@ -1,7 +1,5 @@
 """Trials of emitted nodes: what they measure, on clusters of which the outcome is known."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from statistics import correlation, median

@@ -1,7 +1,5 @@
 """What the command line asks for: what makes no sense is refused, before anything is measured."""
 
-from __future__ import annotations
-
 import importlib.util
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The report on a sweep of timer settings."""
 
-from __future__ import annotations
-
 from oneleader.sizing.trials.distributions import Constant, Exponential
 from oneleader.sizing.trials.measurements import Measurement, Sample
 from oneleader.sizing.trials.probe import SweepParameters

@@ -1,7 +1,5 @@
 """Sweeps: what is looked at longer, what is chosen, and that it is the same on any number of cores."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Specs with the same meaning have the same identity, which never changes."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """What goes from one spec to the next."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.spec.analysis.upgrade import (

@@ -1,7 +1,5 @@
 """A `confirmed by` whose message answers nothing that a leader sends."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.spec.source import Source

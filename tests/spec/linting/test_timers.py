@@ -1,7 +1,5 @@
 """Timers that a handler of their timeout forgets to arm again."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.spec.source import Source

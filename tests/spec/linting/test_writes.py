@@ -1,7 +1,5 @@
 """Writes that the token's variable does not show."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.spec.diagnostics import Diagnostic, SpecError

@@ -1,7 +1,5 @@
 """How far clocks count: as far as what is asked of them needs, or what is asked is refused."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """What cannot be seen in a text, and what only seems to be there."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.spec.source import Source

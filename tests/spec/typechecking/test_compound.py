@@ -1,7 +1,5 @@
 """Records and lists mean what their parts, written out, mean."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

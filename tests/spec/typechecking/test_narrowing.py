@@ -1,7 +1,5 @@
 """An option stands for the process that it holds, where a condition has asked."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.evidence.table import Answer

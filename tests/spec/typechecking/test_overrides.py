@@ -1,7 +1,5 @@
 """What the command line says in the spec's own words is one line."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

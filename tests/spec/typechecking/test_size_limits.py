@@ -1,7 +1,5 @@
 """What a few lines can mean has limits, and they are found without writing it all out."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.spec.diagnostics import SpecError

@@ -1,7 +1,5 @@
 """From text to the typed protocol: what names mean and which types things have."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.spec.diagnostics import Diagnostic, SpecError

@@ -1,7 +1,5 @@
 """An editor, as far as a language server can tell: it starts the server, and speaks the protocol with it."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """What a check found stands where it belongs."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

@@ -1,7 +1,5 @@
 """What may be written next."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.tools.lsp.completion import complete

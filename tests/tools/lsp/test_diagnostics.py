@@ -1,7 +1,5 @@
 """What is wrong with a text that is being written."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

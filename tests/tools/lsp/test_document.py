@@ -1,7 +1,5 @@
 """What each name in a spec means."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

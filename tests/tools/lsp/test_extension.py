@@ -1,7 +1,5 @@
 """The extension for VS Code asks the editor for what it needs, and starts a server that answers."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

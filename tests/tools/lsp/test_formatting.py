@@ -1,7 +1,5 @@
 """The changes that lead to the canonical form."""
 
-from __future__ import annotations
-
 from hypothesis import given, settings
 from hypothesis import strategies as st
 

@@ -1,7 +1,5 @@
 """The hover text of names and keywords."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.tools.lsp.hover import build_hover

@@ -1,7 +1,5 @@
 """Every word of the language has a meaning to show, and nothing else has."""
 
-from __future__ import annotations
-
 from oneleader.spec.environment import KNOWN_FAULTS
 from oneleader.spec.fairness import ActionClass, Strength
 from oneleader.spec.parsing import tokens

@@ -1,7 +1,5 @@
 """What a spec consists of."""
 
-from __future__ import annotations
-
 from oneleader.spec.source import Span
 from oneleader.tools.lsp.document import read
 from oneleader.tools.lsp.outline import build_outline

@@ -1,7 +1,5 @@
 """Tests for the quick fixes of the language server."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.tools.lsp.diagnostics import collect_diagnostics

@@ -1,7 +1,5 @@
 """Another name for something."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

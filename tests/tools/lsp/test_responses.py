@@ -1,7 +1,5 @@
 """Answers in the terms of an editor."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """An editing session with the real server, by the protocol."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import closing
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Specs with a mark where the cursor is."""
 
-from __future__ import annotations
-
 from oneleader.tools.lsp.document import Analysis, Place, read
 from tests.paths import ROOT
 

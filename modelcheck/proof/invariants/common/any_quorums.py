@@ -3,8 +3,6 @@
 With three processes, a three-quarters quorum contains all of them, and many clauses hold for that reason alone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, fields, replace
 from functools import cached_property

@@ -3,8 +3,6 @@
 An atom is a predicate over a few process variables and at most two number variables.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import field

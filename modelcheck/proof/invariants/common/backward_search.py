@@ -8,8 +8,6 @@ Many clauses hold only because the properties do, and pursuing them derails the 
 therefore depend only on each other and on shallow lemmas. All other goals are deep, and may depend on anything.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Callable, Iterable, Iterator

@@ -3,8 +3,6 @@
 With many numbers, this needs far fewer clauses than the axioms of their order, and no congruence axioms.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Mapping, Sequence
 from itertools import pairwise

@@ -5,8 +5,6 @@ passed to the solver only when a clause or an assumption uses it, and only in th
 encoding of Plaisted and Greenbaum). The values of the gates in a model are then computed from the other variables.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field

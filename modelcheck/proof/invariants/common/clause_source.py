@@ -1,7 +1,5 @@
 """Define what the backward search needs from a family of candidate clauses."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from enum import IntEnum

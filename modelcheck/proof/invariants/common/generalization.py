@@ -5,8 +5,6 @@ that are false in a row of the CTI form a clause that excludes it. A subset of t
 literal in every known row, so the candidates are the solutions of a hitting set problem.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from functools import reduce
 from operator import and_

@@ -1,7 +1,5 @@
 """Phrase inferred clauses in the spec language, and merge those of several searches."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from itertools import chain, count

@@ -4,8 +4,6 @@ The encoded pairs do not fit into a small world. They also make `one_leader_per_
 fact about past leaders that a proof needs is that none had a higher token than it would have now.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Query a small world for steps that violate a goal although some parts of an invariant hold."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 

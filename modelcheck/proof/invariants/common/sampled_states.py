@@ -1,7 +1,5 @@
 """Sample reachable states of small instances by random walks, to refute candidate invariants."""
 
-from __future__ import annotations
-
 import random
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Infer an inductive invariant from one source of clauses, and record which of its parts each step needs."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Encode spec conditions over the pre-state or post-state of a small world, and decode that state from a SAT model."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import product

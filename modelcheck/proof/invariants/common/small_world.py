@@ -6,8 +6,6 @@ the delivered message and those that the clause mentions. If it does, a non-indu
 final proof rejects it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import partial
 from itertools import combinations, pairwise, product

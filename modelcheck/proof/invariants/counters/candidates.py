@@ -4,8 +4,6 @@ A reply is not counted twice because it exists only once. Either each request is
 most one reply, or a voter replies once per round, or the counting process remembers whom it has heard from.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import combinations, permutations, product
 from typing import Any

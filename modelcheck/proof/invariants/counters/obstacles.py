@@ -1,7 +1,5 @@
 """Tell which counters decide an election, and explain why one of them cannot become a set."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.proof.trusted.rewrites.countdowns import match_decrement, match_start, read_limit

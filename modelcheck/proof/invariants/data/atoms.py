@@ -4,8 +4,6 @@ Sorted runs add three kinds to the comparisons of values: a term is the latest o
 process has sent a message in it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import product
 

@@ -1,7 +1,5 @@
 """Define the atoms, frames and clauses of the search for clauses about data."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from enum import IntEnum, IntFlag
 from functools import cached_property

@@ -1,7 +1,5 @@
 """List the values that atoms may compare, and find out from the spec how it compares each family of numbers."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace

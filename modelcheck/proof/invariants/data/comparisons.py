@@ -1,7 +1,5 @@
 """Build the atoms without quantifiers: tests of one value, and comparisons of two."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import combinations, product
 

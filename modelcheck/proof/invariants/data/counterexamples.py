@@ -1,7 +1,5 @@
 """Read a counterexample to induction (CTI) from the solver, and find out which of its values matter."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import chain
 

@@ -1,7 +1,5 @@
 """Run circuits on many states at once, and search for clauses. This binds `lanes.c` and `clause_search.c`."""
 
-from __future__ import annotations
-
 import weakref
 from collections.abc import Sequence
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Create the variables and the values of facts, and the conditions that refer to the latest term."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import cache

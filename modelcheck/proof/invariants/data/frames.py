@@ -1,7 +1,5 @@
 """Combine the facts of a spec into frames, and give each frame its atoms."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import cache

@@ -3,8 +3,6 @@
 A proof for four or five processes can take minutes with all hypotheses, and seconds with these.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 
 from oneleader.modelcheck.base.run import RunContext

@@ -1,7 +1,5 @@
 """Encode the instances of frames and clauses in the circuit of one cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cache
 from itertools import product

@@ -1,7 +1,5 @@
 """Generalize counterexamples to induction (CTIs) to clauses, and try to refute those clauses with samples."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from functools import cached_property, partial
 from typing import NamedTuple

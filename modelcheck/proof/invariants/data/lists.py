@@ -3,8 +3,6 @@
 A list has a fixed capacity, so each condition is a conjunction with one part for each index.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from oneleader.modelcheck.proof.invariants.common.atom import conjoin_expressions, equality

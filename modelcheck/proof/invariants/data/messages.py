@@ -1,7 +1,5 @@
 """Find out which variables matter to the data of an election, and what part each message plays."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from functools import cache, cached_property, partial
 

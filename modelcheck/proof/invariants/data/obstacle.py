@@ -1,7 +1,5 @@
 """Describe a counterexample to induction without the values that do not matter."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from oneleader.modelcheck.proof.invariants.data.search import Obstacle

@@ -1,7 +1,5 @@
 """Turn the result of the search into declarations, and into the hypotheses that each goal of the proof needs."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import reduce

@@ -1,7 +1,5 @@
 """Ask whether a step of one cluster preserves a goal, and which parts of an invariant that needs."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from enum import Enum, auto
 from functools import cache

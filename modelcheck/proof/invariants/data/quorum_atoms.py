@@ -1,7 +1,5 @@
 """Build the atoms that the processes which satisfy another atom are a quorum."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache
 

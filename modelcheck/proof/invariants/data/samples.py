@@ -1,7 +1,5 @@
 """Sample the reachable states of a cluster by running its circuit."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
 from typing import Any, NamedTuple

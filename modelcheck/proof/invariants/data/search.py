@@ -5,8 +5,6 @@ a proof uses becomes a goal in turn. Many clauses hold only in the samples, and 
 for long. It therefore attacks each clause before its first use, and proves the costliest one first.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, count, product

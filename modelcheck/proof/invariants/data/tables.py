@@ -1,7 +1,5 @@
 """Show the atoms of one cluster to the search for clauses: the tables of their literals, and the pages of samples."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

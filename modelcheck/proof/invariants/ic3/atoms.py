@@ -1,7 +1,5 @@
 """Define the statements about a state from which lemmas are built. They do not depend on the size of the cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from enum import IntEnum, auto

@@ -5,8 +5,6 @@ so each pivot is eliminated, without loss. If only bounds restrict it, they are 
 least value is one of a few numbers in the state, and there is a formula for each of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial, reduce

@@ -4,8 +4,6 @@ Numbers that the spec copies or compares form a family. If it compares members o
 with terms, the family gets a pivot. If it compares them only with constants, they are exact up to those constants.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import IntEnum, auto

@@ -1,7 +1,5 @@
 """Evaluate expressions in a symbolic state."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import partial

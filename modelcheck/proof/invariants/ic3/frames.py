@@ -1,7 +1,5 @@
 """Run IC3 with symmetry: each lemma is learned together with its images under permutations of the processes."""
 
-from __future__ import annotations
-
 import heapq
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Build a circuit of AND gates, and answer queries about parts of it. A literal is a number, negated by its sign."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import combinations
 

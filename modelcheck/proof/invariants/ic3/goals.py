@@ -4,8 +4,6 @@ Lemmas hold for all pivots. It is therefore enough to exclude the violations in 
 number, its *anchor*. Every choice is sound, but the abstraction is precise only near the right one.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Compute with what is known about a number: its bounds, and the bounds of its distance from a pivot."""
 
-from __future__ import annotations
-
 from math import inf
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Turn the lemmas of one size into `invariant` declarations, with hints for the checker."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import count
 

@@ -1,7 +1,5 @@
 """Look for a real run that follows a run of the abstraction. Only a real run shows that a property is false."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial

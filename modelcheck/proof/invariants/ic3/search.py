@@ -1,7 +1,5 @@
 """Find lemmas for the open properties of a spec, one size after another. Each size starts from those of the last."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple

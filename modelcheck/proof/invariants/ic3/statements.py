@@ -1,7 +1,5 @@
 """Execute handlers symbolically, and collect their effects with the conditions under which they happen."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple, assert_never

@@ -1,7 +1,5 @@
 """Find out which hypotheses each part of a proof needs. With all of them, the checker would not finish."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from oneleader.modelcheck.proof.invariants.ic3.frames import add_lemma

@@ -4,8 +4,6 @@ The system ignores partitions, the limits on faults and the order of messages. I
 only if it counts copies. On a network that does remove them, a lemma holds as long as it requires no message to exist.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import combinations, pairwise, permutations, product

@@ -1,7 +1,5 @@
 """Compute with symbolic values. Whatever the abstraction cannot decide depends on a free variable of the circuit."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

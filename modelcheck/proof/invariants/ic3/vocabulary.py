@@ -1,7 +1,5 @@
 """Translate between atoms and the literals of a system, and find the weaker and the symmetric forms of a literal."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from contextlib import suppress

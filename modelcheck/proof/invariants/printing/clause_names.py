@@ -1,7 +1,5 @@
 """Describe and name inferred clauses, as in `a condition on term for each vote message and its sender`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import assert_never

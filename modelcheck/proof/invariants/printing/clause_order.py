@@ -5,8 +5,6 @@ then the other premises, then one conclusion. A literal may go on either side, n
 where it reads as a positive statement.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.proof.invariants.common.atom import Atom

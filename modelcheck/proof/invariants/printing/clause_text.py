@@ -1,7 +1,5 @@
 """Convert inferred clauses to expressions of the spec language, with short variable names."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import count, zip_longest
 from typing import Any

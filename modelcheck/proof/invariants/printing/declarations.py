@@ -1,7 +1,5 @@
 """Turn inferred clauses into `invariant` declarations of the spec language, each with a name and a description."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from itertools import chain, count
 

@@ -1,7 +1,5 @@
 """Find the conditions and the quorum tests of a spec's handlers, from which candidate clauses are built."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.proof.invariants.relational.lease_timers import list_compared_clocks

@@ -6,8 +6,6 @@ A grant of a lease matters only while it is current, so it is joined with the re
 same goes for a release.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import lru_cache

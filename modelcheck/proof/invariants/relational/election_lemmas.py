@@ -1,7 +1,5 @@
 """Generate candidate lemmas about the quorum behind a leader, and about values that never change."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from itertools import product

@@ -1,7 +1,5 @@
 """List the fixed quorum tests among which a spec switches, as when it counts votes before and after adding a node."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import lru_cache, reduce
 

@@ -6,8 +6,6 @@ quorum is treated as a map to flags. If a process has a timer for each peer, a *
 records about a peer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from enum import Enum

@@ -4,8 +4,6 @@ Short clauses come from `minimal_clauses`. Longer ones are generalized from a co
 last resort, because most of them hold only in the samples.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import islice, product

@@ -4,8 +4,6 @@ A frame is one fact type or a pair of them, with the comparisons that may be mad
 that, for all such facts, at least one of a few comparisons holds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial, reduce

@@ -4,8 +4,6 @@ An example is that each member of a candidate's `votes` has sent it a vote for i
 which types are worth relating. The sampled states determine which columns are equal and which premises are needed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property

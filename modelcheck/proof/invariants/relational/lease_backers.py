@@ -5,8 +5,6 @@ protocol that keeps this set, and finds ordinary clauses about its members. `mer
 variable: the processes that satisfy all these clauses include the set, so they are a quorum whenever it is.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import count

@@ -3,8 +3,6 @@
 Such a lease relies on the message `delay`, may be overridden by a transfer, or is waited out by the next leader.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import product

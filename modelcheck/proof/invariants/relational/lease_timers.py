@@ -5,8 +5,6 @@ promise must outlast the lease, so the clause that a proof needs is `elapsed(pro
 A promise may be an indexed timer, such as a session, with one element for each holder.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import lru_cache

@@ -5,8 +5,6 @@ that node is *superseded*, which means that some process has led with a later to
 a column, and states what it knows about grants only for holders that are not superseded.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 from oneleader.modelcheck.proof.invariants.relational.data_flow import list_quorum_tests

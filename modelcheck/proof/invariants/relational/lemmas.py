@@ -4,8 +4,6 @@ They state which ballots a process owns, where a value originates, that a quorum
 superseded value can no longer get a quorum.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import reduce

@@ -3,8 +3,6 @@
 A uniform choice from that set rarely picks an undelivered message, so the walk tracks those separately.
 """
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from collections.abc import Iterator

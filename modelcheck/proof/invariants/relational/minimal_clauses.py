@@ -5,8 +5,6 @@ false together are stored, not the states. When a state refutes a clause, the we
 therefore available at once.
 """
 
-from __future__ import annotations
-
 import zlib
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Group the numbers of a protocol by data flow, so that clauses do not compare a term with a round number."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import lru_cache
 from itertools import starmap

@@ -1,7 +1,5 @@
 """Generate candidate lemmas stating that an identifier names one request."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import product

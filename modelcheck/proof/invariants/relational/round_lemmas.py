@@ -4,8 +4,6 @@ A round that starts after a later election must fail. The lemmas state that a qu
 quorum has moved on without answering the current round.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import product
 

@@ -1,7 +1,5 @@
 """Build atoms from the spec's own Boolean definitions over one or two processes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import product

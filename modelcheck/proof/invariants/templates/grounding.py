@@ -1,7 +1,5 @@
 """Evaluate the literals of a shape for every assignment of its variables, in sampled states and in small worlds."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import cache
 from itertools import groupby, permutations, product

@@ -5,8 +5,6 @@ processes (`x.role == leader`, `x.voted_for == y`, `y in x.votes`, `x.term < y.t
 flight between two of them, and for the leader history.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from itertools import permutations, product
 from operator import eq, lt

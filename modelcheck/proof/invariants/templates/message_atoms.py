@@ -1,7 +1,5 @@
 """Build atoms about in-flight messages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import product
 from typing import assert_never

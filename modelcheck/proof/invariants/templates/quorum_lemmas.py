@@ -1,7 +1,5 @@
 """Generate candidate lemmas about the quorum behind a past leader."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.proof.invariants.common.atom import equality

@@ -4,8 +4,6 @@ A clause is a disjunction of literals over a few variables, which stand for dist
 number must be bound by a premise: an in-flight message carries it, a process has led with it, or a variable equals it.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import permutations

@@ -1,7 +1,5 @@
 """Generalize counterexamples to induction to the cheapest clauses of some shapes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import islice, product

@@ -1,7 +1,5 @@
 """Obtain a DRUP refutation from a SAT solver, and trim it for the checker."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext

@@ -1,7 +1,5 @@
 """Remove unneeded steps from a DRUP proof. This module is untrusted, as its output is checked like any proof."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from oneleader.modelcheck.proof.trusted.certificate.drup import (

@@ -3,8 +3,6 @@
 Every guess comes from the spec's syntax. The obligations prove whatever a guess states, so a wrong one only fails.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace

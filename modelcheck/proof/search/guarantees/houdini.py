@@ -4,8 +4,6 @@ Invariants are found with the Houdini algorithm, which drops the clauses that a 
 are inductive. All time limits are in CPU seconds, so the load of the machine does not affect the result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 

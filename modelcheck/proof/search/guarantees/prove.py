@@ -1,7 +1,5 @@
 """Prove the runtime's guarantees for a spec, by trying the guesses in order."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import field, replace
 from functools import lru_cache, partial

@@ -4,8 +4,6 @@ The invariant consists of the safety properties that the model checker has just 
 inductive relative to them. It therefore holds in all states within the bounds, which is all that the verdict claims.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Iterator
 from dataclasses import replace
 from functools import lru_cache

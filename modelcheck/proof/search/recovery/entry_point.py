@@ -1,7 +1,5 @@
 """The recovery prover that callers pass to the model checker. Importing this module does not load the prover."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext

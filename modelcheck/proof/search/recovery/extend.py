@@ -1,7 +1,5 @@
 """Extend a safety proof with recovery proofs, adding lemmas to its invariant if they are needed."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Prove a recovery goal for several cluster sizes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 

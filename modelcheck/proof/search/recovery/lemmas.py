@@ -4,8 +4,6 @@ Two kinds of candidate are tried: that a timer is armed, always or in some role,
 token with which a node has led. Houdini keeps the candidates that are inductive together with the known invariant.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

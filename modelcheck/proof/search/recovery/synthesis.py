@@ -1,7 +1,5 @@
 """Find recovery schedules by counterexample-guided inductive synthesis (CEGIS)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from functools import cache

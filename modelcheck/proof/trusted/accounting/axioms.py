@@ -3,8 +3,6 @@
 The other axioms describe orders, ballots and sets, and hold for every spec. The encoding check evaluates them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """Account for the proof of a guarantee of the runtime."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.proof.trusted.accounting import rules

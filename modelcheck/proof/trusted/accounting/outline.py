@@ -1,7 +1,5 @@
 """Define what the accounting needs to know about an obligation, and how it reports an omission."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 

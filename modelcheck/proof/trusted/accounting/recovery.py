@@ -1,7 +1,5 @@
 """Account for a proof of recovery: its goal, its inputs and each group of survivors."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from itertools import combinations
 

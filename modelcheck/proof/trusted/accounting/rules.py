@@ -1,7 +1,5 @@
 """List the rules that the models of the runtime and of membership change impose on each step of a spec."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 
 from oneleader.modelcheck.proof.trusted.accounting.outline import StepOutline

@@ -1,7 +1,5 @@
 """Account for a proof of the safety properties."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import dropwhile
 

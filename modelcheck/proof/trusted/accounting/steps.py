@@ -1,7 +1,5 @@
 """Account for the kinds of step of a spec, and for an induction over them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from typing import assert_never
 

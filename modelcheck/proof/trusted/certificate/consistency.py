@@ -1,7 +1,5 @@
 """Check that a certificate's files, specs and claims are consistent. Each check yields the problems that it finds."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Verify that the proof of a spec whose vote counters were rewritten also holds for the original spec."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

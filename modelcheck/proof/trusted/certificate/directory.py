@@ -1,7 +1,5 @@
 """Write a directory either completely or not at all."""
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager

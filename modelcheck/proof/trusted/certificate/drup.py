@@ -17,8 +17,6 @@ The parsers for DIMACS and DRUP are strict: each clause is one line that ends wi
 space, and lines that start with `c` are comments.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple

@@ -4,8 +4,6 @@ The manifest only names them, with their sizes and bases. Their obligations are 
 from the spec, and they prove every clause of a basis.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -15,8 +15,6 @@
 - `without-pause/`: the same layout for the properties that assume that there are no pauses.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace

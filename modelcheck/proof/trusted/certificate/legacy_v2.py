@@ -3,8 +3,6 @@
 `recheck` compares the text in a certificate with the text that it computes, so that a certificate cannot describe more
 than it proves. This module computes that text for old certificates. Use it only to verify them. Never edit it."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Any

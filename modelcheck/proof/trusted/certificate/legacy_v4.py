@@ -3,8 +3,6 @@
 Those quote the typed form, which has since been corrected in two ways. The claim is about the text in either case.
 """
 
-from __future__ import annotations
-
 from oneleader.spec import protocol as ir
 from oneleader.spec.formatting.show import show
 from oneleader.spec.traversal import transform_tree

@@ -1,7 +1,5 @@
 """Read a certificate's manifest, and validate its structure."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import replace

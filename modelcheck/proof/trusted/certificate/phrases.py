@@ -1,7 +1,5 @@
 """Put a network, faults and timing into words. Certificates store these phrases, so none may be reworded."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from oneleader.spec.analysis.time_assumptions import describe_timing

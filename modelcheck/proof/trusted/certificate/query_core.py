@@ -4,8 +4,6 @@ A query for any number of nodes has thousands of instances of its quantifiers, o
 selects them, but is not trusted: the result is a subset of the query's lines, so refuting it refutes the query.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Sequence
 

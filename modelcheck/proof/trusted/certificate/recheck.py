@@ -9,8 +9,6 @@ is an error. Otherwise, differences are listed, and are an error only if cvc5 re
 proof of an obligation that is now encoded differently is skipped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import asdict, field, replace
 from itertools import chain

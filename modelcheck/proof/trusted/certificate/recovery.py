@@ -4,8 +4,6 @@ The manifest holds the schedules. The verdict depends on queries that are rebuil
 invariant. The stored queries are there for other solvers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import repeat
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Relate a certificate to the one inside it, which proves fewer properties for further sizes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

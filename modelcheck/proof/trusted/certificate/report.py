@@ -1,7 +1,5 @@
 """Render a certificate's `report.md` from its manifest."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

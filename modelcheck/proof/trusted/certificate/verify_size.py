@@ -4,8 +4,6 @@ The verdict always depends on obligations that are rebuilt from the stored spec 
 stored obligations and refutations are compared with the rebuilt ones as well. They must be identical if this build
 wrote the certificate. If another build wrote it, a difference only means that the encoder has changed."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 import time

@@ -1,7 +1,5 @@
 """Detect quantifier alternations between processes and quorums, on which instantiation may not terminate."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 from oneleader.modelcheck.proof.trusted.encode.logic import Term, subterms

@@ -5,8 +5,6 @@ number of processes plus the zero-based rank of p. It increases with the round, 
 number of processes is `ballot(1, first)`, and the rank of p is `ballot(0, p)`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from oneleader.modelcheck.proof.trusted.encode import logic

@@ -4,8 +4,6 @@ These are the clauses of the invariant, the spec's own properties, the standard 
 conditions that the encoding itself assumes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial

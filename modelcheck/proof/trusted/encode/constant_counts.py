@@ -5,8 +5,6 @@ into two *regions*. A condition that never compares two processes cannot tell th
 therefore depends only on the size of each region, and a quantifier becomes a case split over the non-empty regions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from itertools import product

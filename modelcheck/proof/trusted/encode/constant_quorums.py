@@ -3,8 +3,6 @@
 The solver's query is the proof. Enumerating assignments only serves to show two disjoint quorums to the user.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from functools import lru_cache, partial

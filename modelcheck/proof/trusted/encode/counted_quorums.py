@@ -4,8 +4,6 @@ The sizes of two disjoint sets add up to at most the number of processes, and th
 fixed group. The existence of two disjoint quorums therefore becomes a query in integer arithmetic.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Define the error for a spec that the encoding does not support."""
 
-from __future__ import annotations
-
 from oneleader.spec.source import NOWHERE, Span
 
 

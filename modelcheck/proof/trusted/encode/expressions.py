@@ -1,7 +1,5 @@
 """Translate the expressions of the spec language to symbolic values."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from itertools import product

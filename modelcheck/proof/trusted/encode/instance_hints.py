@@ -5,8 +5,6 @@ further process number 1 for `b`. The further processes differ from each other, 
 hint names. That is assumed only if the cluster has enough processes, so no hint can make a false goal provable.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from oneleader.modelcheck.proof.trusted.encode import logic

@@ -10,8 +10,6 @@ lemmas, so no hint can make a false goal provable. The hint `instances/4:7,0/9:`
 at the terms 7 and 0, and then the witness of quantifier 9. Both are numbered in the order in which they appear.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cache
 from typing import NamedTuple

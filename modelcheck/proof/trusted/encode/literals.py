@@ -5,8 +5,6 @@ others is known, and a least distance. The size of a script therefore does not d
 these facts are true of the natural numbers, so leaving out the exact distance can only lose a proof.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import pairwise
 from typing import NamedTuple

@@ -4,8 +4,6 @@ Terms are hash-consed: structurally equal terms are the same object, so comparis
 subterms. The constructors (`conjunction`, `equal`, ...) fold constants.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from typing import Final

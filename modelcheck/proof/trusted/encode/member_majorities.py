@@ -4,8 +4,6 @@ For any number of processes, the sort of *majorities* holds every pair of an ele
 as large. A set is more than half as large as `members` exactly if it contains such a set for that electorate.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from functools import reduce
 

@@ -4,8 +4,6 @@ The language cannot mention the age of a message. It can state that the timer ha
 message is in flight, but that is not inductive. The encoder therefore adds that the timer has run for at most the age.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.modelcheck.proof.trusted.fresh_variables import Purpose, make_variable

@@ -1,7 +1,5 @@
 """Enumerate the minimal quorums at a fixed size, by testing every set with the reference semantics."""
 
-from __future__ import annotations
-
 from functools import cache
 from itertools import combinations
 

@@ -1,7 +1,5 @@
 """Manipulate linear terms of the form `factor * unknown + offset`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError

@@ -11,8 +11,6 @@ Each goal is negated, so that a solver proves it by answering `unsat`.
 Nothing is assumed about the application: the step of an input covers every state and every argument.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import field, replace
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Describe obligations for the accounting, which does not read formulas."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from oneleader.modelcheck.proof.trusted.accounting.outline import Environment, Formulas, Outline, Script, StepOutline

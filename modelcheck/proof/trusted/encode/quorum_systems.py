@@ -4,8 +4,6 @@ For any number of processes, each system is a separate sort. This module guesses
 and `counted_quorums` builds the obligations that prove it for all sizes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator
 from itertools import combinations_with_replacement
 

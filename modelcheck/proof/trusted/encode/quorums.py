@@ -1,7 +1,5 @@
 """Build the obligations about quorums. Intersection is proved from the spec's definition and never assumed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Make sure that some constants satisfy a spec's assumptions, because everything could be proved otherwise."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.semantics.initial_states import find_given_values, require_satisfiable

@@ -4,8 +4,6 @@ The counts are the size of the set and of its intersection with each fixed group
 extra weight.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from typing import Any, assert_never
 

@@ -4,8 +4,6 @@ A process type has either a fixed number of processes, which are constants, or a
 processes are an uninterpreted sort, numbers are a total order with a successor, and quorums are a separate sort.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, fields, replace

@@ -5,8 +5,6 @@ relation of messages in flight, over the sender, the receiver, the position (if 
 arguments. Bound variables start with `?`, followed by their name in the spec if they have one.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Name the SMT sorts that represent the types of the spec language."""
 
-from __future__ import annotations
-
 from typing import assert_never
 
 from oneleader.modelcheck.proof.trusted.encode import logic

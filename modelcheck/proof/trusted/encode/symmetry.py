@@ -6,8 +6,6 @@ one step. It does not hold for one ground instance of a goal, for a second step,
 as in a recovery proof.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 

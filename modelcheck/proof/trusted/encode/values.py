@@ -1,7 +1,5 @@
 """Represent the values of the spec language symbolically, as terms over an arbitrary state."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import assert_never
 

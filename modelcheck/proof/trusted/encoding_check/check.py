@@ -1,7 +1,5 @@
 """Run the encoding check of a setting once."""
 
-from __future__ import annotations
-
 from dataclasses import fields
 
 from oneleader.modelcheck.base.store.serialization import digest

@@ -1,7 +1,5 @@
 """Compare the encoded properties, goals, quorums and axioms with the reference semantics in one state."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Compare all formulas of one setting with the reference semantics. The states are the same in every run."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace

@@ -4,8 +4,6 @@ Such a query has no solution, so its assertions are compared one by one. The las
 others must admit every pair that the obligation is about.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Literal, NamedTuple

@@ -5,8 +5,6 @@ relation if it can, and otherwise from its whole sort. The encoder guards every 
 so the result is exact although there are infinitely many numbers. Only the axioms see a mere sample of them.
 """
 
-from __future__ import annotations
-
 import operator
 import re
 from collections.abc import Callable, Iterable, Iterator

@@ -1,7 +1,5 @@
 """Read the subset of SMT-LIB that the encoder prints."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Take the states in which the source check's search has made each condition of the spec true and false."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cache

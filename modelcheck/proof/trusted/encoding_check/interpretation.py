@@ -4,8 +4,6 @@ A process is its index, and a value of an enumeration is its name. A state has s
 payload of an empty option, the gaps between queue positions and the names of two sides are arbitrary. They are random.
 """
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Report a difference between the formulas and the reference semantics."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.proof.trusted.encoding_check.interpretation import Interpretation
 from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.modelcheck.semantics.model import Model, State

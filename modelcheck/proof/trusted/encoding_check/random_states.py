@@ -1,7 +1,5 @@
 """Draw states by random walks of the reference semantics, and change them at random. The results are well-typed."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from random import Random

@@ -1,7 +1,5 @@
 """Obtain the SMT-LIB of a setting from the functions that print it for the solver."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Remember which formulas the encoding check could not evaluate in every state."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from enum import Enum
 

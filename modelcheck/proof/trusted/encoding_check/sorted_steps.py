@@ -1,7 +1,5 @@
 """Compare the steps of sorted runs with the original steps, which are compared with the reference semantics."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cache
 

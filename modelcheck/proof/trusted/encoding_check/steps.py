@@ -1,7 +1,5 @@
 """Compare the encoded initial state and transitions with those of the reference semantics."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

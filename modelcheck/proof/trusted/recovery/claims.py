@@ -1,7 +1,5 @@
 """State in words what a set of recovery proofs claims."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 
 from oneleader.modelcheck.proof.trusted.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER, split_goal

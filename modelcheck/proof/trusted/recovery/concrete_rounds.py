@@ -1,7 +1,5 @@
 """Execute the rounds of a schedule in the reference semantics."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cache
 

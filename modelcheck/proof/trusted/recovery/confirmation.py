@@ -1,7 +1,5 @@
 """Solve the obligations of recovery, and confirm the strategies and the lemmas that a search proposes."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 from functools import partial

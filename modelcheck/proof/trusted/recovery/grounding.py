@@ -8,8 +8,6 @@ Only three facts about quorums are used. They hold for majorities of two or more
 members, it intersects every other quorum, and every superset of it is a quorum.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import count
 

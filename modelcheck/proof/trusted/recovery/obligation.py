@@ -1,7 +1,5 @@
 """Build the proof obligation of a recovery strategy: no state that satisfies the invariant defeats every schedule."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import lru_cache
 from itertools import combinations

@@ -1,7 +1,5 @@
 """Write the queries with which a solver confirms a recovery proof."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
 

@@ -5,8 +5,6 @@ from p to q awaits delivery, and `new-mail/M/i(p, q)` is its i-th field. A newer
 same type.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import cache

@@ -3,8 +3,6 @@
 This is the encoding check for recovery. It evaluates the formulas before they are grounded and printed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import cache, partial

@@ -1,7 +1,5 @@
 """The data of a recovery proof, and the specs and properties that such a proof supports."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import product

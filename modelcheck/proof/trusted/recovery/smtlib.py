@@ -1,7 +1,5 @@
 """Write quantifier-free formulas as an SMT-LIB query. The formulas are deep, so each subterm is defined only once."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError

@@ -1,7 +1,5 @@
 """Recognize a variable that counts down from the number of processes, such as the votes that are still needed."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from oneleader.modelcheck.proof.trusted.set_sizes import match_peers

@@ -4,8 +4,6 @@ The result is an ordinary spec that a reviewer can read and compare with the ori
 rewritten is a type error, because the variable has become a set.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace

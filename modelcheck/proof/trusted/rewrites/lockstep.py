@@ -5,8 +5,6 @@ outcome of the ignored tests must give the same step in the rewriting, or make i
 by violating the counting lemma. The properties must then have the same values.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from itertools import product

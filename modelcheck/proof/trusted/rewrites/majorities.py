@@ -4,8 +4,6 @@ A proof for any number of processes cannot count the members of a set, and the s
 quorum tests. Each rewritten condition has the same value as the original in every state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Inline the `let` bindings of a majority test, such as `let count = size(votes)`, so that the test is recognized."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Find the vote counters of a spec, and the places that change or test them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

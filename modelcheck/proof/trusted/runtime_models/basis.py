@@ -1,7 +1,5 @@
 """Define what the proof of a guarantee relies on: the variables that play each part, and an invariant."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from itertools import product

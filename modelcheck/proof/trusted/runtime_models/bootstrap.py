@@ -14,8 +14,6 @@ a correct clock has reached, so a later cluster starts above it. It is also no m
 instant at which all states were empty. A cluster of one has nothing to compare with, and needs a correct clock.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import ClassVar
 

@@ -3,8 +3,6 @@
 A certificate's `report.md` quotes the claims and the assumptions, so rewording them needs a new certificate version.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee, GuaranteeResult

@@ -1,7 +1,5 @@
 """Solve the obligations of the runtime's guarantees, and confirm the results that a search reports."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 

@@ -3,8 +3,6 @@
 A model that is written with these functions can be both proved and executed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import field
 from itertools import product

@@ -1,7 +1,5 @@
 """Describe why a spec lacks a guarantee."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.obligations import ObligationFile
 from oneleader.spec.immutable import immutable

@@ -1,7 +1,5 @@
 """Assemble the obligations of each guarantee for a spec."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from enum import Enum
 

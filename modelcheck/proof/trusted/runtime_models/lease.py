@@ -9,8 +9,6 @@ The central invariant is this. If a session can rely on a grant for a further ti
 time that its block has to stop, then the grantor's promise is to that session and has at least `ratio * d` left.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import ClassVar
 

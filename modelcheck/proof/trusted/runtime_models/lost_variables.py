@@ -8,8 +8,6 @@ of runtime errors, by induction over the spec's steps and one more: a restart in
 Without that proof, a node rejoins only once its application or operator has confirmed a value for each variable.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

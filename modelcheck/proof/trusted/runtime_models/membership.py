@@ -14,8 +14,6 @@ of tokens, and in this order within one token, they show that:
 3. A publication has the latest configuration from before its stamp, or the one from which that was derived.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import ClassVar, NamedTuple
 

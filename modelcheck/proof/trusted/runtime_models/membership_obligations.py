@@ -3,8 +3,6 @@
 Each obligation has the clause that users see if it fails.
 """
 
-from __future__ import annotations
-
 from oneleader.modelcheck.proof.trusted.encode import logic
 from oneleader.modelcheck.proof.trusted.encode.values import as_members, as_term
 from oneleader.modelcheck.proof.trusted.runtime_models.membership_roles import MembershipRoles, StampedMessage

@@ -3,8 +3,6 @@
 A role is only a guess from the spec's data flow. The obligations decide whether it is right.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ An invariant for such a spec would have to describe every configuration that may
 that part once, and the spec only has to show that each of its steps is a step of the model.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

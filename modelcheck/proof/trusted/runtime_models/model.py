@@ -1,7 +1,5 @@
 """Define a transition system with an inductive invariant, and turn it into proof obligations."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache, partial

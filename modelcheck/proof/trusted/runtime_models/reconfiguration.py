@@ -12,8 +12,6 @@ that *retires* a configuration has the acknowledgements of a quorum, which stop 
 the promises of a quorum, which stop lower tokens from acting with it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import ClassVar
 

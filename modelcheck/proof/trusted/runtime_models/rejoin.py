@@ -8,8 +8,6 @@ The election is abstract: a node may raise its term, campaign or vote for anyone
 deliverable once it is sent. Incarnations are numbered here, while the runtime orders them with challenges.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import ClassVar
 

@@ -3,8 +3,6 @@
 A role is only a guess from the spec's syntax. The obligations decide whether it is right.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.proof.trusted.runtime_models.gaps import UnmetError

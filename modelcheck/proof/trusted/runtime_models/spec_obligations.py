@@ -3,8 +3,6 @@
 Every obligation is about a single step of a single node. The node's *term* is a durable variable or the token itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

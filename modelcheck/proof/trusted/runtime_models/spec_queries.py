@@ -9,8 +9,6 @@ durable values. By default, the obligations of a restart assume nothing about th
 the basis `needs_disk`, they assume the invariant or the initial values, and the node must not rejoin.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import lru_cache

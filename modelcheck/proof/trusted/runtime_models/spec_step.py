@@ -1,7 +1,5 @@
 """Describe one step of a spec from the view of the node that takes it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from oneleader.modelcheck.proof.trusted.encode.expressions import (

@@ -4,8 +4,6 @@ One leader at a time is unaffected, because the obligations of a restart hold fo
 `needs_disk`, they hold for those that satisfy its invariant, so the durable copies of the term must rise with it.
 """
 
-from __future__ import annotations
-
 from oneleader.modelcheck.proof.trusted.runtime_models.basis import (
     Basis,
     list_local_clauses,

@@ -1,7 +1,5 @@
 """Retry the goals that are open for any number of processes, guided by the unsat cores of the fixed sizes."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 

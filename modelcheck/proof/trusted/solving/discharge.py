@@ -9,8 +9,6 @@ If inference has supplied the hypotheses, the fixed sizes come first. Z3 refutes
 but runs until its time limit for any number of processes.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress

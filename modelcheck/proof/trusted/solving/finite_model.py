@@ -1,7 +1,5 @@
 """Evaluate quantified formulas in the finite model that a solver has given for some of their instances."""
 
-from __future__ import annotations
-
 import operator
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence

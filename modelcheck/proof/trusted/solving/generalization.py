@@ -3,8 +3,6 @@
 No clause about quorums is expanded here. It keeps its quantifiers, or `instance_search` selects its instances.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Solve a growing quantifier-free query with Z3. Numbers are integers here, even for any number of processes."""
 
-from __future__ import annotations
-
 import re
 
 from oneleader.modelcheck.proof.trusted.encode import logic

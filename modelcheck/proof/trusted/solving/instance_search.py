@@ -7,8 +7,6 @@ that the step, the goal or another instance mentions. It takes the instances wit
 The result is only a hint. `encode.instances` turns it into a query, which a solver still has to refute.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from functools import cache

@@ -1,7 +1,5 @@
 """Hold the proof obligations of one size, and the solver's answers to them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import field, replace
 from functools import cached_property

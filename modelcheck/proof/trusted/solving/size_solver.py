@@ -1,7 +1,5 @@
 """Solve the obligations of one size from suggested hypotheses, and find others where those are insufficient."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from concurrent.futures import Future

@@ -3,8 +3,6 @@
 At a larger size, a single needless clause about quorums can keep the solver from ending.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from oneleader.modelcheck.proof.trusted.encode import logic

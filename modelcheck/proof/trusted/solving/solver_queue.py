@@ -1,7 +1,5 @@
 """Run SMT-LIB scripts with Z3 in a thread pool or on a cluster, and cache the definite answers."""
 
-from __future__ import annotations
-
 import socket
 import time
 from collections.abc import Iterable

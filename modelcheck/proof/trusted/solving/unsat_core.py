@@ -3,8 +3,6 @@
 The result is only a hint: the SMT solver still has to prove the goal from these hypotheses.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext

@@ -1,7 +1,5 @@
 """Decide one liveness property of a model, or look for a dead end without a search."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Prove safety by induction, so that no model of a proved size needs a safety search or the random walks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from functools import partial

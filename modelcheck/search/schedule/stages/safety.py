@@ -1,7 +1,5 @@
 """Search for the safety properties of one model. All other searches continue the small one."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.flooding import can_flood

@@ -1,7 +1,5 @@
 """Take the result of a model from a checkpoint or an earlier command, and store it for later ones."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

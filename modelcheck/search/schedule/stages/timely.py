@@ -1,7 +1,5 @@
 """Look for a cluster that stalls or misses a deadline with realistic timing, and decide when a stall ends a request."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import dropwhile, takewhile

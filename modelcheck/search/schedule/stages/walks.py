@@ -1,7 +1,5 @@
 """Take the default random walks, and turn their violation into a counterexample of a check."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Translate the state and step properties to Lean, both the spec's own and the standard ones."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Declare per-process constants and ring neighbours in Lean, assuming only what the spec states about them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.addons.export.lean.handlers import emit_range_conditions

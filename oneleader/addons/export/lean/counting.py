@@ -4,8 +4,6 @@ The classes are also instantiated for `n` processes with the spec's quorums. Lea
 assumptions remains in the final theorem.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.addons.export.instance import InexpressibleError

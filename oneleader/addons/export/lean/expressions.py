@@ -3,8 +3,6 @@
 A value is coerced to the expected type, so `p` becomes `some p` where an option is required.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import assert_never

@@ -1,7 +1,5 @@
 """Generate the Lean transition relation: a definition for each handler and event, and the constructors of `Step`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import assert_never

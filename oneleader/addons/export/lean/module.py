@@ -3,8 +3,6 @@
 The file is generated from the `Protocol` alone, and this package shares no code with the encoder of `prove`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.addons.export.instance import (

@@ -1,7 +1,5 @@
 """Map the names and types of a spec to Lean."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import assert_never
 

@@ -1,7 +1,5 @@
 """Translate statements to Lean. Each statement rebinds the state `s` to its new value."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from typing import assert_never
 

@@ -1,7 +1,5 @@
 """Build Lean formulas with correct precedence, and Lean comments."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, replace
 from typing import NamedTuple

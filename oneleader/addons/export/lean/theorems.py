@@ -4,8 +4,6 @@ The clauses that each proof starts from are only hints, and may come from a solv
 rejects the file if it cannot.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import field
 

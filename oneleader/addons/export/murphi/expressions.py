@@ -1,7 +1,5 @@
 """Translate expressions to Murphi. The `values` module describes how values are represented."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import NamedTuple, assert_never

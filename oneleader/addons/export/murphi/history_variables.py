@@ -1,7 +1,5 @@
 """Translate the quantifiers that only properties use, over messages in flight and past leaders, to Murphi."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from oneleader.addons.export.instance import Names, compute_link_capacity

@@ -1,7 +1,5 @@
 """The Murphi representation of a message in flight: the indices of an array, or the fields of a queue slot."""
 
-from __future__ import annotations
-
 from typing import assert_never
 
 from oneleader.addons.export.instance import Names

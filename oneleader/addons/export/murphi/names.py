@@ -1,7 +1,5 @@
 """The identifiers and types of a Murphi export."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import assert_never
 

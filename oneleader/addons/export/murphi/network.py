@@ -4,8 +4,6 @@ A monotonic set has one bit for each possible message, a multiset has a count fo
 records. All three representations are canonical, so state counts match those of the reference semantics.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import assert_never
 

@@ -6,8 +6,6 @@ The state consists of the processes' variables, their timers and the network. Ea
 a bound fails an `assume`, which discards it. History variables record which processes have been leaders.
 """
 
-from __future__ import annotations
-
 from oneleader.addons.export.instance import (
     describe_assumptions,
     format_comment,

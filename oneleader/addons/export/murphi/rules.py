@@ -1,7 +1,5 @@
 """Generate the rules of a Murphi export, one for each kind of step."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import assert_never
 

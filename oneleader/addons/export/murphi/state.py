@@ -1,7 +1,5 @@
 """Declare the state and the procedures of a Murphi export."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import assert_never
 

@@ -1,7 +1,5 @@
 """Translate statements to Murphi code that updates the state in place."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import assert_never
 

@@ -1,7 +1,5 @@
 """Build scalar Murphi expressions, with constant folding and minimal parentheses."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from oneleader.spec.immutable import immutable

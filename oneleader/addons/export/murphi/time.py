@@ -1,7 +1,5 @@
 """Model time in Murphi with a tick rule that advances all clocks together. See `spec.lowering.clocks`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from oneleader.addons.export.instance import compute_link_capacity

@@ -4,8 +4,6 @@ Murphi has no set, option or map values. A set is represented by its membership 
 and a value, and a map by a function from keys to entries. Only a scalar is a single expression.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import assert_never
 

@@ -1,7 +1,5 @@
 """Generate the Murphi rules for the process and network faults that `spec.environment` defines."""
 
-from __future__ import annotations
-
 from itertools import product
 from typing import assert_never
 

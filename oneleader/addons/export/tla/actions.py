@@ -1,7 +1,5 @@
 """Generate the TLA+ actions that describe how each handler changes the state."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from typing import assert_never

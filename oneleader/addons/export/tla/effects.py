@@ -1,7 +1,5 @@
 """Compute the effect of a handler as TLA+ expressions for the next state, by symbolic execution."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field, replace
 from typing import assert_never

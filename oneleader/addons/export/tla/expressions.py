@@ -3,8 +3,6 @@
 Sets become sets, maps become functions, an option is its value or `none`, and enumeration values become strings.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace

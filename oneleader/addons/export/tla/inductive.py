@@ -6,8 +6,6 @@ states it visits. Each clause is placed as soon as its variables have values. Th
 history come late, and their elements are filtered before subsets are formed. Variables that no clause reads come last.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 

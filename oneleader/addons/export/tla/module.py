@@ -4,8 +4,6 @@ Each handler becomes one action that assigns the next values of the variables, s
 one. A bound is a condition on the next state. A failed assertion stops TLC through `Assert`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from oneleader.addons.export.instance import (

@@ -1,7 +1,5 @@
 """Generate the properties of a TLA+ export: the type invariant, the spec's own, and the standard leader properties."""
 
-from __future__ import annotations
-
 from oneleader.addons.export.instance import quorum_name, select_properties
 from oneleader.addons.export.tla.actions import Lines, TlaModule, quote_source, set_of_values
 from oneleader.addons.export.tla.expressions import Context, Text, binary, implies, translate_expression

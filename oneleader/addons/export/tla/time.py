@@ -1,7 +1,5 @@
 """Model time in TLA+ with a tick action that advances all clocks together. See `spec.lowering.clocks`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

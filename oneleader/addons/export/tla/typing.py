@@ -1,7 +1,5 @@
 """Compute the Apalache type annotations for the constants, variables and messages of a TLA+ export."""
 
-from __future__ import annotations
-
 from typing import assert_never
 
 from oneleader.addons.export.instance import list_declared_types

@@ -1,7 +1,5 @@
 """Generate the TLA+ actions for the faults that `spec.environment` defines, and the initialization of a process."""
 
-from __future__ import annotations
-
 from typing import assert_never
 
 from oneleader.addons.export.instance import find_start_handlers

@@ -1,7 +1,5 @@
 """`oneleader try`: test a user's program against a server while injecting faults."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

@@ -1,7 +1,5 @@
 """Choose the spec that models an elector running against the user's server, and scale it to the actual lease."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

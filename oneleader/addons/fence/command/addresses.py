@@ -1,7 +1,5 @@
 """Parse the upstream address of a fencing proxy, and open its listening socket."""
 
-from __future__ import annotations
-
 import logging
 import os
 import socket

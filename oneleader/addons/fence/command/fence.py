@@ -1,7 +1,5 @@
 """`oneleader fence`: reject writes from a deposed leader, with SQL triggers or a proxy."""
 
-from __future__ import annotations
-
 import sys
 
 from oneleader.addons.fence.options import FenceOptions

@@ -1,7 +1,5 @@
 """`oneleader fence http`: run a reverse proxy that rejects requests with a stale fencing token."""
 
-from __future__ import annotations
-
 import fcntl
 import logging
 import re

@@ -1,7 +1,5 @@
 """`oneleader fence postgres-proxy`: run a proxy that adds the local node's fencing token to PostgreSQL sessions."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

@@ -1,7 +1,5 @@
 """Read flags and variables from argument lists and shell commands."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The defaults of programs that are known to differ from those of the Kubernetes components."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

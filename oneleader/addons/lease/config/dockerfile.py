@@ -1,7 +1,5 @@
 """Read the program that the final stage of a Dockerfile runs."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

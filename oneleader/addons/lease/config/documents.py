@@ -1,7 +1,5 @@
 """Split a file into blocks of entries, following the structure of YAML, JSON and Kubernetes objects."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace

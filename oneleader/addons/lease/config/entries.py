@@ -1,7 +1,5 @@
 """The named values in a file, independent of its format."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from enum import Enum
 

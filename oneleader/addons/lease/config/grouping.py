@@ -1,7 +1,5 @@
 """Group the entries of a block by the election that they configure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 

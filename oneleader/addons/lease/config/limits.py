@@ -1,7 +1,5 @@
 """Refuse YAML that is too deep or expands too far, before its nodes are built and visited."""
 
-from __future__ import annotations
-
 import yaml
 
 LOADER = yaml.CSafeLoader if yaml.__with_libyaml__ else yaml.SafeLoader

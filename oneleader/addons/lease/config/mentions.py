@@ -3,8 +3,6 @@
 This does not depend on what the readers understand: a mention is unused if hiding it changes nothing that they return.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_right
 from collections import Counter

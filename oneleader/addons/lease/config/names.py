@@ -1,7 +1,5 @@
 """Decide from its name what a flag, variable or key means for leader election."""
 
-from __future__ import annotations
-
 import re
 from enum import Enum
 

@@ -1,7 +1,5 @@
 """Helpers for PyYAML's node graph, which keeps the line of each value."""
 
-from __future__ import annotations
-
 import yaml
 
 

@@ -1,7 +1,5 @@
 """Read line-oriented formats: properties, TOML, INI, environment files, systemd units, scripts and Dockerfiles."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

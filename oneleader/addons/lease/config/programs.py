@@ -1,7 +1,5 @@
 """Turn the election entries of a file into the settings of each program."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections import Counter

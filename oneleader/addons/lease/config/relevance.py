@@ -1,7 +1,5 @@
 """Decide whether an unused mention could belong to an election. In doubt, it could."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

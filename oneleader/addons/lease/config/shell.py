@@ -1,7 +1,5 @@
 """Split shell text into commands, and note which of them may be skipped or repeated. Nothing is evaluated."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace

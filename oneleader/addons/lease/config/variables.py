@@ -1,7 +1,5 @@
 """Track the variables of a container or script, and mark the values that depend on how a script runs."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """`oneleader try` with real processes: an elector that is right comes out clean, and one that is wrong is caught."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

@@ -1,7 +1,5 @@
 """`oneleader try kubernetes` with client-go, and its advice when a program never becomes leader."""
 
-from __future__ import annotations
-
 import re
 import sys
 

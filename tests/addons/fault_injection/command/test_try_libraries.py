@@ -1,8 +1,6 @@
 """`oneleader try` with released libraries, used as their documentation says, and with our own client, which comes out
 clean; before real servers."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

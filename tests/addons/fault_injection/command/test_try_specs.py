@@ -1,7 +1,5 @@
 """What the specs of released electors say is what these do, before real servers."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_try_kubernetes.py` shares with other test modules."""
 
-from __future__ import annotations
-
 import re
 
 from tests.paths import ROOT

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_try_libraries.py` shares with other test modules."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """`oneleader fence`: a proxy as a process of its own, and what is refused on the command line."""
 
-from __future__ import annotations
-
 import contextlib
 import ssl
 import subprocess

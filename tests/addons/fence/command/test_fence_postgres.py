@@ -1,7 +1,5 @@
 """`oneleader fence postgres-proxy` between psql and a real server, which has to be installed."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import signal

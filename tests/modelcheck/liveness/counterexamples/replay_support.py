@@ -1,7 +1,5 @@
 """Specs and helpers that `test_replay.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 

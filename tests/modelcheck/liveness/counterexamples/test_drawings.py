@@ -1,7 +1,5 @@
 """Charts and exports of infinite runs."""
 
-from __future__ import annotations
-
 import json
 
 from oneleader.modelcheck.render.chart import render_chart

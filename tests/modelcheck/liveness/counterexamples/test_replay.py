@@ -1,7 +1,5 @@
 """Replay accepts real liveness counterexamples, and verifies every claim that they make."""
 
-from __future__ import annotations
-
 import copy
 import json
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_checkpoint.py` shares with other test modules."""
 
-from __future__ import annotations
-
 TRIES = """
 protocol tries
 process client:

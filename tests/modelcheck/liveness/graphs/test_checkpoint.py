@@ -1,7 +1,5 @@
 """A liveness check that resumes from its checkpoint gives the same result as an uninterrupted one."""
 
-from __future__ import annotations
-
 import resource
 import time
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Fair sets and closed walks against a search of all sets of states of small graphs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import combinations

@@ -1,7 +1,5 @@
 """The loops of a cancelled graph stop at once, even those that expand no state."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.evidence.outcome import Limits

@@ -1,7 +1,5 @@
 """A positive verdict on a `recovers` names the inputs that it needs."""
 
-from __future__ import annotations
-
 import json
 from contextlib import nullcontext
 from dataclasses import replace

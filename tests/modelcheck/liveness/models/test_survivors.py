@@ -1,7 +1,5 @@
 """Who may be gone, where each process says by its own members what a quorum is."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_leads_to_in_time.py` shares with other test modules."""
 
-from __future__ import annotations
-
 BEATS = """\
 protocol beats
 process node:

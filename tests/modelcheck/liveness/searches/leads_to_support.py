@@ -1,7 +1,5 @@
 """Specs and helpers that `test_leads_to.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.liveness.counterexamples.replay import confirm_violation
 from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.traces.trace import is_behaviour

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_recovers.py` shares with other test modules."""
 
-from __future__ import annotations
-
 FORKS = """\
 protocol forks
 process node:

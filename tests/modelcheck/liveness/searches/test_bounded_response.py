@@ -1,7 +1,5 @@
 """Response times of protocols for which they can be calculated by hand."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`leads_to` properties, and the fair runs that violate them."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader import api

@@ -1,7 +1,5 @@
 """`leads_to` properties of timed specs, in which time diverges but cannot pass a deadline."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.liveness.results import Reason

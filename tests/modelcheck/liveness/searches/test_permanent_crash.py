@@ -1,7 +1,5 @@
 """Runs in which somebody stays down, against what the reference semantics says of all runs."""
 
-from __future__ import annotations
-
 import math
 from functools import partial
 from operator import eq

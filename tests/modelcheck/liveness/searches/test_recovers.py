@@ -1,7 +1,5 @@
 """What is within reach of every state, and what is not, of protocols that are small enough to see it."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.evidence.outcome import Limits

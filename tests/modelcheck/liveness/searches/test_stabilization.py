@@ -1,7 +1,5 @@
 """Whether what is true stays true once nothing goes wrong any more, of protocols that are small enough to see it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

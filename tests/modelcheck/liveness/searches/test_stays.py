@@ -1,7 +1,5 @@
 """Whether a leader that a quorum hears is left alone: of protocols that are small enough to see it."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_checkpoint.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Specs and helpers that `test_search.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.semantics.model import Model

@@ -1,7 +1,5 @@
 """A search that resumes from its checkpoint gives the same result as an uninterrupted one."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

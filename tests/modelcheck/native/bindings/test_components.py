@@ -1,7 +1,5 @@
 """The native strongly connected components, against networkx."""
 
-from __future__ import annotations
-
 import networkx as nx
 import numpy as np
 from hypothesis import given

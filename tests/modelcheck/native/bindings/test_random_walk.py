@@ -1,7 +1,5 @@
 """Random walks by themselves: what they depend on, and where they end."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.analysis.reductions import Reductions

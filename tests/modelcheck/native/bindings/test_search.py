@@ -1,7 +1,5 @@
 """The native search itself: known counts, threads, limits, traces; and its compiler."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

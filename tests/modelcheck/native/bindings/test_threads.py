@@ -1,7 +1,5 @@
 """Threads that check the same model at the same time do not affect each other."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from threading import Barrier

@@ -1,7 +1,5 @@
 """A fake compiler that never finishes, for tests that compilers are stopped."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager

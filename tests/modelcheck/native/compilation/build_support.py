@@ -1,7 +1,5 @@
 """Specs and helpers that `test_build.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.analysis.reductions import ALL, REBASED, compute_reductions
 from oneleader.modelcheck.liveness.models.model_preparation import prepare_model
 from oneleader.modelcheck.native.generation.emit import ModelSource, emit

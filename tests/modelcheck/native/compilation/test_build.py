@@ -1,7 +1,5 @@
 """The emitted C on other processors and systems, under sanitizers, and where there is no compiler or a bad one."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

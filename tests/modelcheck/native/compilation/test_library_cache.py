@@ -1,7 +1,5 @@
 """The size limit of the cache of compiled files."""
 
-from __future__ import annotations
-
 import os
 
 import pytest

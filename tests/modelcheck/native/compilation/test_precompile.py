@@ -1,7 +1,5 @@
 """Background builds: they are reused, and they never outlive their scope."""
 
-from __future__ import annotations
-
 import os
 import select
 import signal

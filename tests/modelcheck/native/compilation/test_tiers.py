@@ -1,7 +1,5 @@
 """Tiered compilation: the separate engine, and switching to another build during a search."""
 
-from __future__ import annotations
-
 import ctypes
 import os
 import shutil

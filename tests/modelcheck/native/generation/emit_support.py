@@ -1,7 +1,5 @@
 """Specs that `test_emit.py` shares with other test modules."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import Fault, FaultKind, Network
 from tests.modelcheck.native import models

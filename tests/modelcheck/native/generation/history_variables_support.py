@@ -1,7 +1,5 @@
 """Specs and helpers that `test_history_variables.py` shares with other test modules."""
 
-from __future__ import annotations
-
 NETWORKS = (
     "reliable",
     "loss",

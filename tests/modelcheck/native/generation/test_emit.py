@@ -1,7 +1,5 @@
 """The native explorer against the reference semantics."""
 
-from __future__ import annotations
-
 from functools import cache
 from itertools import permutations, product
 from math import factorial, prod

@@ -1,7 +1,5 @@
 """The native explorer agrees with the reference on properties about messages in flight and earlier leaders."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.analysis.reductions import ALL, DEAD_MESSAGES, Reductions, compute_reductions

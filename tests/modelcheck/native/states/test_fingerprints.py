@@ -1,7 +1,5 @@
 """Hash compaction gives the same search in less memory, and omits states at the reported rate."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Counterexamples to induction: states and steps of the reference semantics, as small as they can be."""
 
-from __future__ import annotations
-
 import signal
 from threading import main_thread
 

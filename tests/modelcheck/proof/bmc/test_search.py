@@ -1,7 +1,5 @@
 """Bounded model checking against the reference semantics: shortest violations have the length that is known."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

@@ -1,7 +1,5 @@
 """Definitions in proofs."""
 
-from __future__ import annotations
-
 from oneleader import api
 from tests.modelcheck.proof.controls_support import assert_refuted, assert_refuted_for_any_size, prove_as_written
 

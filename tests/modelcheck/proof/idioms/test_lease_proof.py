@@ -1,7 +1,5 @@
 """The shipped lease: proved for any number of clients, by clocks that leave no room; and not with clocks that do."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.proof.bmc.counterexample import find_induction_counterexample

@@ -4,8 +4,6 @@
 tests use, which has for each goal a change after which the solver finds a counterexample to it.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from dataclasses import dataclass

@@ -2,8 +2,6 @@
 
 Many are nothing that anybody would write; the mistakes that people make are in `oneleader.addons.mutate`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

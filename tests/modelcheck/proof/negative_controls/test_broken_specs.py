@@ -1,7 +1,5 @@
 """Negative controls: no broken spec is proved, whoever helps, and by whatever way."""
 
-from __future__ import annotations
-
 import json
 import re
 from functools import cache

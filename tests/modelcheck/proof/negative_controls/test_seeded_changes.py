@@ -3,8 +3,6 @@ is a change after which the solver has a counterexample to it; `python -m
 tests.modelcheck.proof.negative_controls.kills` looks for them.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

@@ -1,7 +1,5 @@
 """The quick test of whether clauses are inductive agrees with a proof."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader import api

@@ -1,7 +1,5 @@
 """`prove` tries the invariant of the previous version of a spec first, and proves it again."""
 
-from __future__ import annotations
-
 import multiprocessing
 
 import pytest

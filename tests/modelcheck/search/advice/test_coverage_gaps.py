@@ -1,7 +1,5 @@
 """A check is vacuous if no check of the spec reaches some code, and its verdict names the bound that blocks it."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader import api

@@ -1,7 +1,5 @@
 """A search uses an abstraction only where it gives the results of the model itself."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

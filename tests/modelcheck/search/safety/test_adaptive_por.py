@@ -1,7 +1,5 @@
 """When a search switches to partial-order reduction, and how it reports a violation."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """What an engine makes of the properties that are looked for."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.analysis.dead_messages import observes_network

@@ -1,7 +1,5 @@
 """Small specs on which an engine, or a reduction, once said something else than the reference semantics."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps

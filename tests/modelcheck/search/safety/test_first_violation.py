@@ -1,7 +1,5 @@
 """Of violations of one length both engines show the one whose property comes first."""
 
-from __future__ import annotations
-
 import shutil
 
 import pytest

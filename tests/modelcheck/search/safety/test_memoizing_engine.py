@@ -1,7 +1,5 @@
 """Memoizing the steps of the Python engine changes none of its results."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """The report on a counterexample that random walks have found."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.native.bindings.engine import NativeSearch

@@ -1,7 +1,5 @@
 """Make up the proofs that the model checker's schedule takes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from oneleader.modelcheck.evidence.facts import Method, Proved, Scope

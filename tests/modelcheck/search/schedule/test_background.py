@@ -1,7 +1,5 @@
 """Models that other processes explore give the same verdicts, and those processes end with the check."""
 
-from __future__ import annotations
-
 import multiprocessing
 import os
 from dataclasses import replace

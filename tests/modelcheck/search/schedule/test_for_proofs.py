@@ -1,7 +1,5 @@
 """What only a proof needs is looked for by itself, and does not keep a check from its end."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """A check that has skipped some assignments of the constants says nothing about their size as a whole."""
 
-from __future__ import annotations
-
 from functools import cache
 
 from oneleader import api

@@ -1,7 +1,5 @@
 """`check` does the quick work first, and only tests a `recovers` whose graph exceeds the budget."""
 
-from __future__ import annotations
-
 import json
 
 import msgspec

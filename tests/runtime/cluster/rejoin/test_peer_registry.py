@@ -1,7 +1,5 @@
 """A node is known by the state that it had, and one that has forgotten it stays out."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import nullcontext

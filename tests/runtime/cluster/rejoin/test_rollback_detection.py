@@ -1,7 +1,5 @@
 """An older copy of a state is noticed by whoever has heard of a newer one, and nothing else is taken for one."""
 
-from __future__ import annotations
-
 from itertools import count
 
 import msgspec

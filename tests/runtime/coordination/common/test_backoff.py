@@ -3,8 +3,6 @@
 The timing assertions are lower bounds, so a slow machine cannot fail them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Iterator

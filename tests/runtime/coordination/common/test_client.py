@@ -1,7 +1,5 @@
 """What all back ends share: calls with a deadline, hints, libraries that are not there, endpoints in turn."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import sys

@@ -1,7 +1,5 @@
 """A request to a service with several endpoints."""
 
-from __future__ import annotations
-
 import asyncio
 
 import httpx

@@ -1,7 +1,5 @@
 """TLS to the servers of others."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import socket

@@ -1,8 +1,6 @@
 """What stands in for an agent of Consul: sessions and keys, as its documentation has them, and its published source
 where that says nothing. Not the real thing: it knows of them only what is written here. Its time can pass faster."""
 
-from __future__ import annotations
-
 import base64
 import json
 import math

@@ -1,7 +1,5 @@
 """File records behind a TCP port, so that the contract tests can delay, lose and interrupt their reads and writes."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys

@@ -1,7 +1,5 @@
 """An HTTP server in threads of this process, for stand-ins of services that cannot be installed here."""
 
-from __future__ import annotations
-
 import contextlib
 import enum
 import json

@@ -1,8 +1,6 @@
 """What stands in for the API server of Kubernetes: Leases alone, as its API reference documents them. Not the real
 thing: it knows of them only what is written here."""
 
-from __future__ import annotations
-
 import copy
 import json
 import re

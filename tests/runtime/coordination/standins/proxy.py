@@ -1,7 +1,5 @@
 """A network that can be cut: a TCP proxy on loopback."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncGenerator

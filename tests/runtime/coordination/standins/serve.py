@@ -1,7 +1,5 @@
 """Run a stand-in until it is killed: `python -m tests.runtime.coordination.standins.serve NAME PORT`."""
 
-from __future__ import annotations
-
 import sys
 import threading
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """A command that runs while its host leads."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

@@ -1,7 +1,5 @@
 """The warning about a leadership block that returns at once."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import math

@@ -1,7 +1,5 @@
 """`--check` rejects the state files that the node rejects, and changes nothing."""
 
-from __future__ import annotations
-
 import contextlib
 import sqlite3
 import subprocess

@@ -1,7 +1,5 @@
 """Real nodes say who leads, and what is wrong where nobody does."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What a node knows of who leads, and why that changed."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.runtime.node.observability.leaders import SILENCE_SECONDS, Leader, Leaders

@@ -1,7 +1,5 @@
 """How a node's state is displayed."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import msgspec

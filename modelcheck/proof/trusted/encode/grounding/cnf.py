@@ -1,7 +1,5 @@
 """Convert a fixed-size obligation to CNF, so that a small checker can verify its refutation."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import cache

@@ -3,8 +3,6 @@
 A raw value is a Boolean, an integer, the index of a process within its type, or the name of an enum value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import assert_never
 

@@ -7,8 +7,6 @@ A name includes the state that it refers to: `node.term@b/0` is the first node's
 its term afterwards. `insert_step_number` replaces these markers with step numbers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Eliminate quantifiers over numbers by instantiating them with the ground terms of a query."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError

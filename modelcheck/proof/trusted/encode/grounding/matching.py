@@ -5,8 +5,6 @@ about all messages, or all past leaders, is instantiated only for those that the
 because weakening the hypotheses cannot prove more.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import product

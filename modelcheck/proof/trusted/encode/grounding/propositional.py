@@ -8,8 +8,6 @@ the hypothesis. Axioms of the integers (transitivity and congruence) are added f
 If the clauses are unsatisfiable, so is the formula. The converse need not hold.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from itertools import combinations, pairwise, product
 from operator import neg

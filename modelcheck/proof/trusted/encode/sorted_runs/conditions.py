@@ -4,8 +4,6 @@ They are about the original steps (condition 16). They may assume the invariant,
 the end of a shorter run, for which the invariant is already established.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Find the key of each step, which is its clock afterwards, and refuse an order that does not fit the spec."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from oneleader.modelcheck.proof.trusted.encode import logic

@@ -1,7 +1,5 @@
 """Say how the runs of a spec are sorted, and write that as an entry among the clauses of an invariant."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

@@ -5,8 +5,6 @@ reachable. A goal about a sorted step may therefore assume only the clauses that
 Every other goal is about an original step, and may assume all clauses.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cache

@@ -3,8 +3,6 @@
 `spec.lowering.clocks` defines the clocks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Encode the status of a process that the environment controls: up, paused or partitioned."""
 
-from __future__ import annotations
-
 from typing import assert_never
 
 from oneleader.modelcheck.proof.trusted.encode import logic

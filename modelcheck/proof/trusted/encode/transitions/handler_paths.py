@@ -1,7 +1,5 @@
 """Execute a handler symbolically, on all paths at once, merging the branches with if-then-else terms."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import field, replace
 from typing import assert_never

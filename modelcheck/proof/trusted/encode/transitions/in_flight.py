@@ -1,7 +1,5 @@
 """Represent one symbolic message in flight: its sender, receiver, position on the link and arguments."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.proof.trusted.encode import logic
 from oneleader.modelcheck.proof.trusted.encode.expressions import quantify_with_expansion
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting, View, fresh_variable

@@ -1,7 +1,5 @@
 """Encode the initial state."""
 
-from __future__ import annotations
-
 from oneleader.modelcheck.proof.trusted.encode import logic
 from oneleader.modelcheck.proof.trusted.encode.expressions import encode_leadership
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting, View

@@ -1,7 +1,5 @@
 """Turn the result of executing a handler into changes of the global state."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from oneleader.modelcheck.proof.trusted.encode.expressions import encode_leadership

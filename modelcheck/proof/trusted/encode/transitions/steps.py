@@ -4,8 +4,6 @@ A unit has constants for its parameters (the acting process, the sender and the 
 definition of the new value of each symbol that it changes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from itertools import islice

@@ -1,7 +1,5 @@
 """Represent one kind of step as a guard and a set of updates."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 from oneleader.modelcheck.proof.trusted.encode.logic import FALSE, Term, apply, conjunction, substitute, variable

@@ -1,7 +1,5 @@
 """Encode the steps of the environment that `spec.environment` defines: faults and recovery from them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import assert_never
 

@@ -1,8 +1,6 @@
 """kazoo's Election: HOSTS TIMEOUT [listens]. Who listens stops when the connection is lost, as kazoo's documentation
 asks for."""
 
-from __future__ import annotations
-
 import os
 import sys
 import time

@@ -1,7 +1,5 @@
 """`kubernetes.leaderelection`: LEASE RENEW RETRY, in seconds. The process ends when it does not lead any more."""
 
-from __future__ import annotations
-
 import os
 import sys
 import time

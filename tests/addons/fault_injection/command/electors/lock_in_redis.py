@@ -1,7 +1,5 @@
 """python-redis-lock, renewed by itself: PORT EXPIRE."""
 
-from __future__ import annotations
-
 import os
 import sys
 import time

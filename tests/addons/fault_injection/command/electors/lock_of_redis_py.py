@@ -1,7 +1,5 @@
 """An elector that uses redis-py's Lock with a socket timeout, and renews it three times per lease: PORT TIMEOUT."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import sys

@@ -1,8 +1,6 @@
 """An elector that works only while its lease lasts by its own clock, counted from before it asked for it. Its argument
 says where the lock is; if there is none, it is a Lease."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """An elector that, once it leads, works on whatever becomes of its lease. It says so by what it prints."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -1,7 +1,5 @@
 """What atoms say of a sampled state, where the proof engine says the same in its own words."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.proof.invariants.templates.invariant_atoms import _is_between

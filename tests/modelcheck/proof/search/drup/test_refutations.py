@@ -1,7 +1,5 @@
 """What the solver refutes the checker accepts."""
 
-from __future__ import annotations
-
 import importlib.util
 import sys
 

@@ -1,7 +1,5 @@
 """A schedule may wait for a counter, and may call exactly those inputs that its goal names."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Formulas to refute, and a checker of proofs that is slow and obviously right."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator, Sequence
 from itertools import combinations, product

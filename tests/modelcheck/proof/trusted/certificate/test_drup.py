@@ -1,7 +1,5 @@
 """Right proofs are accepted and wrong ones refused, with the step or the line at fault."""
 
-from __future__ import annotations
-
 import pytest
 
 from oneleader.modelcheck.proof.search.drup.trim import trim

@@ -1,7 +1,5 @@
 """Solver queries in a thread pool and on a cluster."""
 
-from __future__ import annotations
-
 import re
 import socket
 from concurrent.futures import ThreadPoolExecutor
