@@ -50,7 +50,8 @@ def _describe_failover() -> str:
     )
     return (
         f"In a three-node cluster on one machine with the default timers, the median failover time is {killed:.0f} ms "
-        f"when the leader is killed, {paused:.0f} ms when it hangs, and {stopped:.0f} ms when it shuts down."
+        f"when the leader is killed, {paused:.0f} ms when it hangs, and {stopped:.0f} ms when it shuts down. "
+        "A threaded `Election` and `oneleader run` wait 5 s longer by default after a crash, for the old leader's work."
     )
 
 

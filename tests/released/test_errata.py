@@ -63,10 +63,8 @@ def test_guarantee_for_changing_members_holds_only_if_its_axioms_do(name, expect
     assert any("errata" in problem for problem in result["wrong"]) == bool(expected)
 
 
-def test_every_named_erratum_is_in_the_manual():
-    manual = "".join(
-        (ROOT / page).read_text("utf-8") for page in ("docs/errata.md", "oneleader/report/earlier/errata.md")
-    )
+def test_every_named_erratum_is_described():
+    manual = (ROOT / "oneleader/report/earlier/errata.md").read_text("utf-8")
     for erratum in report_errata.ERRATA:
         section = manual.partition(f"## Fixed in {erratum.fixed_in}\n")[2].partition("\n#")[0]
         assert section.count(f"\n| {erratum.construct}") == 1, erratum

@@ -1,4 +1,4 @@
-"""The reference's table of settings and specs is true, also for pairs of settings."""
+"""The table of settings and specs is true, also for pairs of settings."""
 
 import itertools
 import re
@@ -14,7 +14,7 @@ from tests.support.commands import run_cli
 
 pytestmark = pytest.mark.slow
 
-PAGE = (ROOT / "docs" / "reference" / "node.md").read_text(encoding="utf-8")
+PAGE = (ROOT / "docs" / "maintainers" / "nodes.md").read_text(encoding="utf-8")
 HEADER, _, *ROWS = (
     [cell.strip() for cell in line.strip("|").split("|")]
     for line in PAGE.partition("### Settings by spec")[2].partition("\n#")[0].splitlines()
