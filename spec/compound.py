@@ -43,7 +43,7 @@ class CompoundType:
         return self.text
 
 
-Shape = Type | CompoundType
+type Shape = Type | CompoundType
 
 
 def part_name(name: str, field: str) -> str:

@@ -10,7 +10,7 @@ TOKEN = re.compile(r'"[^"]*"|#.*|\w+|\S')
 UNNAMED = ("leader", "writes")
 IMPLICIT_USES = {("a", "quorum"): "define quorum", ("elected", "by"): "define quorum", ("led", "with"): "leader"}
 
-Declarations = Mapping[str, Sequence[str]]
+type Declarations = Mapping[str, Sequence[str]]
 
 
 def split_declarations(text: str) -> Declarations:

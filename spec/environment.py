@@ -21,7 +21,7 @@ class Flag(Enum):
     """A variable in timed models (see `spec.lowering.clocks`). It is false otherwise, as any process can be slow."""
 
 
-Flags = tuple[tuple[Flag, bool], ...]
+type Flags = tuple[tuple[Flag, bool], ...]
 """Flags paired with their required or new values."""
 
 ABLE: Flags = ((Flag.UP, True), (Flag.PAUSED, False))

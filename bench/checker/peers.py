@@ -24,8 +24,8 @@ from typing import Literal
 
 from bench.support.measure import ROOT, Job, Measurement, measure_all, run_process
 
-Symmetry = Literal["off", "heuristic", "exhaustive"]
-Order = Literal["depth", "breadth"]
+type Symmetry = Literal["off", "heuristic", "exhaustive"]
+type Order = Literal["depth", "breadth"]
 
 MODELS = ROOT / "bench/specs/other_tools"
 

@@ -33,7 +33,7 @@ TTL_SECONDS = 10
 HANDOVERS_PER_ROUND = 5
 HOLD_SECONDS = 5.0
 
-Guard = Callable[[], contextlib.AbstractContextManager[object]]
+type Guard = Callable[[], contextlib.AbstractContextManager[object]]
 
 
 class Comparison(msgspec.Struct, frozen=True):

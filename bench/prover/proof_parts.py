@@ -27,10 +27,10 @@ from oneleader.modelcheck.proof.trusted.solvers import UNSAT, cvc5_answers, cvc5
 from oneleader.modelcheck.proof.trusted.solving.size_problem import build_size_obligations, render_obligation_files
 from oneleader.spec.typechecking.typecheck import load
 
-Figures = dict[str, float]
+type Figures = dict[str, float]
 """CPU seconds and counts, by name."""
 
-Uses = dict[str, dict[str, tuple[str, ...]]]
+type Uses = dict[str, dict[str, tuple[str, ...]]]
 """The hypotheses that suffice for each goal, by obligation and goal."""
 
 Z3_SECONDS, CVC5_SECONDS = 10.0, 30.0

@@ -57,7 +57,7 @@ class Results:
     goals: tuple[Goal, ...]
 
 
-RowIndex = Mapping[tuple[str, str], Row]
+type RowIndex = Mapping[tuple[str, str], Row]
 """Rows by table and task."""
 
 

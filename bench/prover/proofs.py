@@ -72,7 +72,7 @@ class CommandError(Exception):
     """A command gave an unexpected result."""
 
 
-Measure = Callable[[], Row]
+type Measure = Callable[[], Row]
 
 
 # Commands -------------------------------------------------------------------------------------------------------------

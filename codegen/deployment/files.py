@@ -37,7 +37,7 @@ TEMPLATES = create_environment("oneleader.codegen.deployment")
 TEMPLATES.filters["scalar"] = lambda name: json.dumps(name) if NOT_TEXT_IN_YAML.fullmatch(name) else name
 TEMPLATES.filters["comment"] = lambda text: textwrap.fill(text, 116, initial_indent="# ", subsequent_indent="# ")
 
-Examples = Mapping[tuple[str, str], Sequence[Value]]
+type Examples = Mapping[tuple[str, str], Sequence[Value]]
 """A value for each process, by the process type and the name of a `given` constant."""
 
 

@@ -17,7 +17,7 @@ from oneleader.spec.types import IntType, NatType, Type, Value, kind_of
 
 COMPUTED = "computed"
 """The place of all numbers whose exact value may matter."""
-Flow = tuple[Hashable, Hashable]
+type Flow = tuple[Hashable, Hashable]
 """Two places whose values meet. A place is a variable, an argument, a local, a result or another expression."""
 
 

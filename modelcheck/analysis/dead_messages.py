@@ -79,7 +79,7 @@ class DeadMessages:
     """The reason why the analysis gave up, or empty if it finished."""
 
 
-Place = tuple[str, str | int]
+type Place = tuple[str, str | int]
 """A variable as (process type, name), or a message argument as (message, position)."""
 
 

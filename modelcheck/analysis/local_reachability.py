@@ -47,7 +47,7 @@ class AbstractState:
     armed: tuple[bool, ...]
 
 
-_Work = tuple[Name, AbstractState, Packet | None]
+type _Work = tuple[Name, AbstractState, Packet | None]
 """A local state that is to receive a packet, or else to take its own steps."""
 
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 
 from oneleader.spec.types import Value
 
-Look = Callable[[int], Value]
+type Look = Callable[[int], Value]
 """A function that reads the value at a position of the row."""
 
 

@@ -48,9 +48,9 @@ MAX_TRIED_THRESHOLD = 16
 MAX_ENUMERATED_THRESHOLD = 100
 """The largest number in a property that may more than double the bound of an argument whose values are all tried."""
 
-Floors = Mapping[tuple[str, str], int]
+type Floors = Mapping[tuple[str, str], int]
 """The least bounds of some arguments."""
-Trace = list[tuple[ir.Statement, frozenset[str], frozenset[str]]]
+type Trace = list[tuple[ir.Statement, frozenset[str], frozenset[str]]]
 """The statements of a handler and its procedures in order, each with the bounded variables that may still be lowered
 before and after it."""
 

@@ -16,7 +16,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import find_nodes, find_reads, walk_nodes
 
-Places = frozenset[tuple[str, str]]
+type Places = frozenset[tuple[str, str]]
 """Variables and timers as (process type, name). The name `up` stands for whether a process is up."""
 MAX_NAMED_PROCESSES = 2
 

@@ -33,7 +33,7 @@ from oneleader.spec.types import IntType, NatType, Type, Value, is_number
 MAX_EPOCHS = 4
 """The maximum number of shifted epochs, because a step label has only a few bits to record shifts."""
 
-Place = tuple[object, ...]
+type Place = tuple[object, ...]
 """One of `variable KIND NAME`, `argument MESSAGE POSITION`, `local IDENTITY` and `result DEFINITION`."""
 
 

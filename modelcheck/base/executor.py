@@ -23,7 +23,7 @@ from oneleader.modelcheck.base.threads import allow_fork_beside_own_threads, is_
 MAX_SCHEDULED_CALLS = 4096
 """How far `map` schedules ahead of its results. Scheduling a million calls at once would take a minute."""
 
-OpenWorker = Callable[[], AbstractContextManager[Callable[[Any], Any]]]
+type OpenWorker = Callable[[], AbstractContextManager[Callable[[Any], Any]]]
 """Prepares a worker, and provides the function that it applies to each item."""
 
 _worker: list[tuple[Callable[[Any], Any], ExitStack]] = []

@@ -177,7 +177,7 @@ def describe_probability(chance: float) -> str:
     return f"the probability is at most 1 in {int(digits[:2].ljust(len(digits), '0')):,}"
 
 
-Watch = Callable[[Progress], None]
+type Watch = Callable[[Progress], None]
 
 
 class RunningSearch(Protocol):

@@ -44,7 +44,7 @@ from oneleader.spec.environment import (
 )
 from oneleader.spec.protocol import Protocol, Row
 
-Side = frozenset[Name]
+type Side = frozenset[Name]
 Bits = NDArray[np.uint8]
 NATIVE_SPEEDUP = 100
 """The compiled model explores about this many states in the time that the reference semantics takes for one step."""

@@ -8,7 +8,7 @@ from oneleader.modelcheck.semantics.model import Name
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.protocol import ProcessKind, Protocol
 
-Shape = tuple[tuple[str, ...], ...]
+type Shape = tuple[tuple[str, ...], ...]
 """The sides of a scenario, sorted. A process appears as `a node` if it is interchangeable, and otherwise by name."""
 
 

@@ -42,7 +42,7 @@ NAME = "the search without templates"
 SEED_SIZE = 3
 """Larger sizes are much easier after the sizes from this one upward, even if those are not requested."""
 
-News = Proof | Trace | str
+type News = Proof | Trace | str
 """A proof that covers more than the last one, a run that violates a property, or the reason for giving up."""
 
 

@@ -24,7 +24,7 @@ INLINE_TIME_SHARE = 0.2
 """The fraction of the search time for which the search may wait for the examination."""
 POLL_SECONDS = 0.1
 
-Examine = Callable[[Callable[[Finding], None], RunContext], None]
+type Examine = Callable[[Callable[[Finding], None], RunContext], None]
 """Examines the unfinished proof, and passes each result to a function."""
 
 

@@ -20,7 +20,7 @@ from oneleader.spec.protocol import PropertyKind, Protocol
 
 PROVABLE_KINDS = (PropertyKind.SAFETY, PropertyKind.STEP, PropertyKind.INVARIANT)
 
-Prover = Callable[[Protocol, ProofOptions, RunContext], Proof]
+type Prover = Callable[[Protocol, ProofOptions, RunContext], Proof]
 
 
 def prove_other_properties(failed: Proof, options: ProofOptions, run: RunContext, prove: Prover) -> Proof:

@@ -59,7 +59,7 @@ TIME_SHARE = 0.8
 UNPROMISING_SHARE = 0.05
 """The fraction of the search time for a spec in which the counter that decides the election has not become a set."""
 
-Prover = Callable[[Protocol, ProofOptions, RunContext], Proof]
+type Prover = Callable[[Protocol, ProofOptions, RunContext], Proof]
 
 
 def prove_with_counters(

@@ -8,7 +8,7 @@ from oneleader.modelcheck.proof.search.recovery.extend import try_recovery
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.spec.immutable import immutable
 
-AddRecovery = Callable[[Proof, ProofOptions, RunContext], Proof]
+type AddRecovery = Callable[[Proof, ProofOptions, RunContext], Proof]
 
 
 @immutable

@@ -25,7 +25,7 @@ from oneleader.spec.protocol import Protocol
 PREFLIGHT_TIME_SHARE = 0.25
 """The most of the search time that all searches for a counterexample together may take before the proof starts."""
 
-Conclusion = tuple[Proof, ProofFailure | None]
+type Conclusion = tuple[Proof, ProofFailure | None]
 """A proof, which may be incomplete, and a counterexample or other reason why it is."""
 
 

@@ -98,9 +98,9 @@ ASCII = Glyphs(
     rule="-",
 )
 
-Piece = tuple[str, str]
+type Piece = tuple[str, str]
 """A text segment and its rich style."""
-Line = list[Piece]
+type Line = list[Piece]
 
 NUMBER, LIFELINE, LEADING, MARK, ARROW, FAULT = "dim", "dim", "bold green", "bold", "cyan", "bold yellow"
 TITLE, CHANGE, SEND, FALSE, TRUE = "bold", "", "blue", "bold red", "bold green"

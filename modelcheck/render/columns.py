@@ -35,7 +35,7 @@ class Column:
         return [*self.bounds.split(", "), *(f"without {name}" for name in self.without)]
 
 
-Columns = Mapping[Column, Sequence[Exploration]]
+type Columns = Mapping[Column, Sequence[Exploration]]
 
 
 def group_by_column(verdicts: Sequence[Verdict]) -> Columns:

@@ -236,8 +236,8 @@ def _place_label(text: str, curve: Curve, taken: list[_Label]) -> list[_Label]:
     return []
 
 
-Point = tuple[float, float]
-Curve = tuple[Point, Point, Point, Point]
+type Point = tuple[float, float]
+type Curve = tuple[Point, Point, Point, Point]
 """A cubic Bezier curve: the start point, two control points and the end point."""
 
 

@@ -37,7 +37,7 @@ POSITIVE = "[1-9][0-9]*"
 CHOICE = ", choosing "
 PACKET_STEPS = (StepKind.DELIVER, StepKind.DELIVER_AND_KEEP, StepKind.LOSE)
 
-Examples = dict[str, tuple[str, Step]]
+type Examples = dict[str, tuple[str, Step]]
 """For the text of each step without its arguments, an example and its whole text."""
 
 

@@ -174,7 +174,7 @@ def _send(message: str, receiver: int, arguments: tuple[ir.Expression, ...], run
     run.sent.append(Packet(message, run.me, Name(declared.receiver, receiver), values))
 
 
-Candidate = tuple[ir.Handler, dict[int, Value]]
+type Candidate = tuple[ir.Handler, dict[int, Value]]
 """A handler of an event, with the event's arguments keyed by the identity of the locals that they bind."""
 
 

@@ -26,7 +26,7 @@ RANDOM_CANDIDATES = 200
 
 Beginning = tuple[tuple[tuple[str, str], tuple[Value, ...]], ...]
 """An assignment of the `given` constants: for each (process type, variable), one value per process."""
-Thresholds = Mapping[tuple[str, str], Sequence[int]]
+type Thresholds = Mapping[tuple[str, str], Sequence[int]]
 """For each constant that is only compared, the first values of the intervals in which only order matters, ascending."""
 NO_THRESHOLDS: Thresholds = MappingProxyType({})
 

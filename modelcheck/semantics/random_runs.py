@@ -7,7 +7,7 @@ from typing import assert_never
 from oneleader.modelcheck.semantics.model import Model, State, Successor
 from oneleader.spec import types
 
-NumberDraw = Callable[[types.IntType | None], int]
+type NumberDraw = Callable[[types.IntType | None], int]
 """Returns a random number in a range, or a `nat` for None."""
 
 

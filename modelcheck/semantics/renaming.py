@@ -39,7 +39,7 @@ from oneleader.spec.types import (
     Value,
 )
 
-Renaming = dict[str, tuple[int, ...]]
+type Renaming = dict[str, tuple[int, ...]]
 """A permutation of each process type: the new index of each process, listed by old index."""
 
 

@@ -33,7 +33,7 @@ QUORUM_SIZE = 8
 """A further size for quorums and assumptions alone, which are cheap and depend on the size more than other code."""
 ASSUMPTION_STATES = 400
 
-Witnesses = tuple[Subject, list[list[Sample]]]
+type Witnesses = tuple[Subject, list[list[Sample]]]
 """A declaration, and for each outcome of each of its decisions the states in which that occurs."""
 
 _latest_searches: deque[tuple[ir.Protocol, list[Search]]] = deque(maxlen=4)

@@ -19,7 +19,7 @@ from oneleader.spec import syntax, types
 from oneleader.spec.lowering.clock_limits import compute_clocks
 from oneleader.spec.traversal import find_nodes
 
-Fact = tuple[str, object]
+type Fact = tuple[str, object]
 """A description of something that a spec declares, and its value."""
 
 

@@ -117,10 +117,10 @@ class Decision:
         return self.tries_left <= 0
 
 
-_Node = syntax.Expression | syntax.Parameter | syntax.DefinitionItem
-Key = tuple[int, Hashable]
+type _Node = syntax.Expression | syntax.Parameter | syntax.DefinitionItem
+type Key = tuple[int, Hashable]
 """The identity of a decision's syntax node, and which of that node's decisions it is."""
-Decisions = dict[Key, Decision]
+type Decisions = dict[Key, Decision]
 
 
 class _Observer(Evaluator):

@@ -82,8 +82,8 @@ class Subject(ABC):
 
 # Events --------------------------------------------------------------------------------------------------------------
 
-Effect = NoEffect | tuple[typed.ProcessState, list[typed.Packet]]
-Effects = dict[tuple[typed.Name, ...] | None, Effect]
+type Effect = NoEffect | tuple[typed.ProcessState, list[typed.Packet]]
+type Effects = dict[tuple[typed.Name, ...] | None, Effect]
 """The effect of each choice of processes. All choices that fail share the key None."""
 
 

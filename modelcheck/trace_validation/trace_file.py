@@ -195,9 +195,9 @@ def build_cluster_model(
     return Model(begun, sizes, Caps({}, {}, 0), protocol.network, protocol.faults, UNLIMITED_CAPACITY, given=given)
 
 
-Specs = Sequence[tuple[Protocol, Collection[str]]]
+type Specs = Sequence[tuple[Protocol, Collection[str]]]
 """The specs that nodes may have run, each with the hashes that identify it."""
-Text = bytes | Iterable[bytes]
+type Text = bytes | Iterable[bytes]
 """The contents of a file, or its lines."""
 
 

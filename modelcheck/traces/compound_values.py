@@ -7,7 +7,7 @@ from oneleader.spec.formatting.show import show_value
 from oneleader.spec.protocol import Part
 from oneleader.spec.types import Type, Value
 
-Shown = tuple[str, Type, Value, Part | None]
+type Shown = tuple[str, Type, Value, Part | None]
 """A name, its type, its value, and the record or list that it belongs to, if any."""
 
 

@@ -16,7 +16,7 @@ from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import FaultKind
 
-Clock = tuple[Name, SingleTimer]
+type Clock = tuple[Name, SingleTimer]
 STARTS = (StepKind.RESTART, StepKind.DISK_LOSS, StepKind.RECOVER)
 
 

@@ -150,7 +150,7 @@ def _same_sent(
                 yield repr(process), _same_order(expected, sent)
 
 
-GuardedMessage = tuple[Term, str, tuple[Term, ...]]
+type GuardedMessage = tuple[Term, str, tuple[Term, ...]]
 """The condition under which a message is sent, its name and its arguments."""
 
 

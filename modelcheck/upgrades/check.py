@@ -268,7 +268,7 @@ def _explore_ahead(plans: Iterable[Callable[[], _Scenario]], options: Options) -
         yield background
 
 
-ScenarioCallback = Callable[[str], None]
+type ScenarioCallback = Callable[[str], None]
 """A progress callback that receives the name of each scenario before it is checked."""
 
 

@@ -11,7 +11,7 @@ from oneleader.spec.source import Span
 from oneleader.spec.syntax import Word
 from oneleader.spec.traversal import field_names
 
-Names = Mapping[str, str]
+type Names = Mapping[str, str]
 
 
 @immutable

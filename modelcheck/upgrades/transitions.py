@@ -12,7 +12,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.syntax import Word
 
-Lines = list[str]
+type Lines = list[str]
 
 
 class UpgradeMode(Enum):

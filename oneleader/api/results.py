@@ -6,7 +6,7 @@ from typing import Any
 
 from oneleader.modelcheck.traces.trace import Trace
 
-Progress = Callable[[str], None]
+type Progress = Callable[[str], None]
 """A callback that receives one line of progress at a time."""
 
 CHART_COLUMNS = 100

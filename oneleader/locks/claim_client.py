@@ -29,7 +29,7 @@ MAY_BE_FORGOTTEN = (
     "Otherwise, make the store durable before its next restart. This slot then stays refused"
 )
 
-Change = Callable[[JobClaims, float], JobClaims | None]
+type Change = Callable[[JobClaims, float], JobClaims | None]
 """Returns the new claims for the stored ones and the store's time, or None to leave them as they are."""
 
 

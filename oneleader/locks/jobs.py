@@ -35,7 +35,7 @@ log = logging.getLogger("oneleader")
 
 Guarantee = Literal["at-most-once", "at-least-once", "exactly-once"]
 DEFAULT_TIMEOUT_SECONDS = 30.0
-SkipReason = Literal["claimed", "running"]
+type SkipReason = Literal["claimed", "running"]
 SKIPS: Mapping[SlotStatus, tuple[SkipReason, int, str]] = {
     SlotStatus.COMPLETED: ("claimed", logging.INFO, "another call has claimed it"),
     SlotStatus.RUNNING: ("claimed", logging.INFO, "another call has claimed it"),

@@ -53,7 +53,7 @@ SELECT txid_current(), coalesce(
 pg_advisory_xact_lock(%(witness)s::bigint)"""
 LOCK_ROW = "SELECT convert_to(claims, 'UTF8') FROM oneleader_jobs WHERE name = %(name)s FOR UPDATE"
 
-Claims = Sequence[tuple[ClaimClient, int]]
+type Claims = Sequence[tuple[ClaimClient, int]]
 """The claims of one call, each with its token."""
 
 _connections: set[psycopg.BaseConnection[Any]] = set()

@@ -30,7 +30,7 @@ class _CodeLine(NamedTuple):
     title: str
 
 
-_Declaration = list[_CodeLine]
+type _Declaration = list[_CodeLine]
 
 
 def find_built_in_baseline(text: str) -> Baseline | None:

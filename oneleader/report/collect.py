@@ -63,9 +63,9 @@ class CertificateArchive:
     measured: tuple[StepDuration, ...] = ()
 
 
-ProverResult = CertificateArchive | ProverViolation | None
+type ProverResult = CertificateArchive | ProverViolation | None
 """What the prover contributes to a report. It is None if nothing is decided."""
-Certify = Callable[[Protocol, RunContext], ProverResult]
+type Certify = Callable[[Protocol, RunContext], ProverResult]
 
 
 @immutable

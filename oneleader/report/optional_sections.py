@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from oneleader.sizing.compare.result import Comparison
     from oneleader.tools.simulate.campaign import CampaignResult
 
-ProgressCallback = Callable[[str], None]
+type ProgressCallback = Callable[[str], None]
 
 
 @immutable

@@ -15,7 +15,7 @@ from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
 
 Sizes = tuple[int | None, ...]
 """The number of processes of each type, in the spec's order. None means any number."""
-Founders = int | tuple[str, ...]
+type Founders = int | tuple[str, ...]
 """The number of founders, or their names if the processes are ordered, because each choice then has its own search."""
 NETWORK_FAULTS = ("loss", "duplication", "reordering")
 

@@ -31,7 +31,7 @@ from oneleader.tools.explorer.frames import find_role_variable
 NODE_COUNT = 3
 MAX_ROWS, MAX_ROWS_WITH_DATA, MAX_COLUMNS = 40, 60, 5
 """A larger chart would not fit on a page."""
-RoleFinder = Callable[[Protocol, ProcessKind], str | None]
+type RoleFinder = Callable[[Protocol, ProcessKind], str | None]
 
 
 def build_scenario_section(subject: Subject, purpose: Purpose | None = None) -> ScenarioSection | None:

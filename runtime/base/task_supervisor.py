@@ -13,7 +13,7 @@ RESTART_SECONDS = 1.0
 PROBATION_SECONDS = 15.0
 """A task that fails twice within this time counts as failed until it has run for this long."""
 
-Work = Callable[[], Coroutine[Any, Any, None]]
+type Work = Callable[[], Coroutine[Any, Any, None]]
 
 
 class SupervisedTask:

@@ -25,8 +25,8 @@ from oneleader.runtime.hosting.services.members import DONE, FAILED, INTERRUPTED
 from oneleader.runtime.protocol.process import Process
 from oneleader.runtime.replica.input_arguments import list_signatures
 
-Processes = Mapping[str, Process[Any, Any]]
-OnSuccess = Callable[[dict[str, Any]], None]
+type Processes = Mapping[str, Process[Any, Any]]
+type OnSuccess = Callable[[dict[str, Any]], None]
 
 
 def run_input_command(name: str, processes: Processes, line: list[str]) -> int:

@@ -13,7 +13,7 @@ from oneleader.runtime.configuration.settings import Settings
 from oneleader.runtime.hosting.services.application import MIN_INTERVAL_SECONDS
 from oneleader.runtime.protocol.process import Process
 
-Reply = dict[str, Any]
+type Reply = dict[str, Any]
 
 EXPIRY_FIELDS: Final = ("seconds_left", "expires_at")
 LINES_PER_LEASE: Final = 6

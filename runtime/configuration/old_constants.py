@@ -13,7 +13,7 @@ import msgspec
 from oneleader.runtime.configuration.given import GivenValue, GivenValues
 from oneleader.runtime.protocol.process import Name, Process
 
-Tables = Mapping[str, Mapping[str, GivenValue]]
+type Tables = Mapping[str, Mapping[str, GivenValue]]
 
 
 def split_old_constants(

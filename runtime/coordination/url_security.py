@@ -5,7 +5,7 @@ Functions raise `ValueError` with a message that quotes no value, because any of
 
 from collections.abc import Mapping, Sequence
 
-Pairs = Sequence[tuple[str, str]]
+type Pairs = Sequence[tuple[str, str]]
 
 TRUE_WORDS, FALSE_WORDS = ("true", "1", "yes", "on"), ("false", "0", "no", "off")
 LIBPQ_MODES = ("disable", "allow", "prefer", "require", "verify-ca", "verify-full")

@@ -15,9 +15,9 @@ log = logging.getLogger("oneleader")
 
 Scope = MutableMapping[str, Any]
 Message = MutableMapping[str, Any]
-Receive = Callable[[], Awaitable[Message]]
+type Receive = Callable[[], Awaitable[Message]]
 Send = Callable[[Message], Awaitable[None]]
-Application = Callable[[Scope, Receive, Send], Awaitable[None]]
+type Application = Callable[[Scope, Receive, Send], Awaitable[None]]
 
 HEADER: Final = b"fencing-token"
 READING: Final = frozenset({"GET", "HEAD", "OPTIONS", "TRACE"})

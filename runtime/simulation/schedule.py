@@ -88,7 +88,7 @@ class FaultEvent:
         return f"{self.at * 1000:8.1f} ms  {label} {', '.join(map(str, self.names))}".rstrip() + asked
 
 
-Schedule = tuple[FaultEvent, ...]
+type Schedule = tuple[FaultEvent, ...]
 DEADLY = frozenset({Fault.KILL, Fault.BEFORE_STORE, Fault.AFTER_STORE, Fault.FORGET, Fault.WIPE, Fault.CHANGE_TIMERS})
 TIMER_FACTORS = (1.0, 4.0, 0.5, 2.0)
 """The multiples of the configured timers that a process goes through when its timers are changed."""

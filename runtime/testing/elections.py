@@ -15,9 +15,9 @@ from oneleader.runtime.node.term import Term
 from oneleader.runtime.testing.nodes import Machine
 from oneleader.runtime.testing.operations import Operation, run_async, run_blocking
 
-Drive = Callable[[Callable[[], Coroutine[Any, Any, Any]]], Awaitable[Any]]
+type Drive = Callable[[Callable[[], Coroutine[Any, Any, Any]]], Awaitable[Any]]
 """Runs a coroutine in the nodes' event loop, and lets time pass until it has ended."""
-Finish = Callable[["AttachableNode", Callable[[], Coroutine[Any, Any, Any]]], Operation[Any]]
+type Finish = Callable[["AttachableNode", Callable[[], Coroutine[Any, Any, Any]]], Operation[Any]]
 """Does the same for a read or a write of a node's register."""
 
 

@@ -10,10 +10,10 @@ from typing import Protocol
 from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.transport.stats import Stats
 
-Received = Callable[[Name, bytes], None]
+type Received = Callable[[Name, bytes], None]
 """A callback that receives a sender and its payload. It may raise only `MalformedPayloadError`."""
 
-Noted = Callable[[Name, bytes], None]
+type Noted = Callable[[Name, bytes], None]
 """A callback that receives a sender and its note. It may raise only `MalformedPayloadError`."""
 
 NOTE = b"\xc1"
@@ -22,7 +22,7 @@ NOTE = b"\xc1"
 Notes are the messages that are not in the spec. `runtime.protocol.notes` lists them.
 """
 
-Broken = Callable[[Name], None]
+type Broken = Callable[[Name], None]
 """A callback for when an established connection to or from a peer breaks.
 
 This hints that the peer has died, but does not prove it. It is not called again for that peer until a new connection

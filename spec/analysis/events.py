@@ -5,7 +5,7 @@ from typing import assert_never
 from oneleader.spec import protocol as ir
 from oneleader.spec.protocol import Protocol
 
-EventKey = tuple[type[ir.Event], str]
+type EventKey = tuple[type[ir.Event], str]
 """The class and the name of an event. Unlike the event, it does not include the locals that a handler binds."""
 
 

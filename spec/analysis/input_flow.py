@@ -7,7 +7,7 @@ from oneleader.spec import protocol as ir
 from oneleader.spec.traversal import find_nodes
 from oneleader.spec.types import find_numeric_type, is_nat, kind_of
 
-Place = int | tuple[str, str] | tuple[str, int]
+type Place = int | tuple[str, str] | tuple[str, int]
 """A local by its identity, a variable by process type and name, or a message's argument by its position."""
 
 

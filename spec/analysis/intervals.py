@@ -6,7 +6,7 @@ from typing import assert_never
 from oneleader.spec import protocol as ir
 from oneleader.spec.types import IntType
 
-Interval = tuple[int, int]
+type Interval = tuple[int, int]
 ZERO_INTERVAL: Interval = (0, 0)
 
 

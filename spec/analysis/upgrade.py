@@ -21,7 +21,7 @@ from oneleader.spec.source import Source, Span
 from oneleader.spec.traversal import find_nodes, walk_nodes
 from oneleader.spec.types import Type
 
-Place = tuple[str, str]
+type Place = tuple[str, str]
 """A process type and the name of one of its variables."""
 
 

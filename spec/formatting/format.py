@@ -96,7 +96,7 @@ def _iter_entries(file: syntax.File, tokens: Sequence[Token]) -> Iterator[_Entry
     assert after == len(tokens), "the tree holds other words than the text"
 
 
-_EntryLayout = tuple[int, Document, str, bool]
+type _EntryLayout = tuple[int, Document, str, bool]
 
 
 def _lay_out_file(file: syntax.File, tokens: Sequence[Token]) -> Iterator[_EntryLayout]:

@@ -32,7 +32,7 @@ class Group:
     inner: Document
 
 
-Document = str | Break | Indent | Group | tuple["Document", ...]
+type Document = str | Break | Indent | Group | tuple["Document", ...]
 
 
 @immutable

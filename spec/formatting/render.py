@@ -27,7 +27,7 @@ MAX_SPAN_LINES = 6
 MAX_LINE_COLUMNS = 160
 """The width in terminal cells above which a line is clipped."""
 
-Piece = tuple[str, str]
+type Piece = tuple[str, str]
 """A string and its terminal style."""
 
 SEVERITIES = {True: ("error", "bold red"), False: ("warning", "bold yellow")}

@@ -12,7 +12,7 @@ from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import walk_with_callees
 from oneleader.spec.types import Value
 
-_Fact = tuple[str, Value]
+type _Fact = tuple[str, Value]
 """A variable of the process itself, and its value."""
 
 

@@ -11,7 +11,7 @@ from oneleader.spec.protocol import Protocol
 WRITES_FOLLOW_TOKENS = "writes_follow_tokens"
 """The name of the property that a `writes` declaration generates."""
 
-_PathSummary = tuple[bool, bool]
+type _PathSummary = tuple[bool, bool]
 """Whether one control-flow path assigns the token variable, and whether it assigns any other variable."""
 
 

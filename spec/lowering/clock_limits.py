@@ -110,7 +110,7 @@ def compute_clocks(protocol: Protocol, timing: ir.Timing, faults: tuple[ir.Fault
     return ir.Clocks(timing, timers, pauses, delay)
 
 
-Place = tuple[str, str]
+type Place = tuple[str, str]
 """A timer, identified by its process type and its name."""
 
 

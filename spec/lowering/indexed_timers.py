@@ -23,7 +23,7 @@ from oneleader.spec.syntax import Word
 from oneleader.spec.traversal import transform_tree, walk_with_callees
 from oneleader.spec.types import BOOL, MapType, ProcessType, SetType, Type, kind_of
 
-CreateLocal = Callable[[Word, Type], ir.Local]
+type CreateLocal = Callable[[Word, Type], ir.Local]
 
 
 def name_armed_variable(timer: str) -> str:

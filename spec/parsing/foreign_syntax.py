@@ -262,7 +262,7 @@ def explain_wrong_construct(failure: Failure) -> Diagnostic | None:
     return None
 
 
-_Advice = tuple[str, str] | None
+type _Advice = tuple[str, str] | None
 """A description of what was expected (empty to use the parser's own) and a hint, or None if the rule does not apply."""
 
 

@@ -9,8 +9,8 @@ from re import Match
 
 from oneleader.spec.parsing import foreign
 
-Written = Callable[[Match[str]], str]
-Idioms = tuple[tuple[str, str | Written], ...]
+type Written = Callable[[Match[str]], str]
+type Idioms = tuple[tuple[str, str | Written], ...]
 
 # Expressions ---------------------------------------------------------------------------------------------------------
 

@@ -519,7 +519,7 @@ def _check_set_literal(
     return ir.SetOf(tuple(members), types.SetType(kind), span)
 
 
-BodyChecker = Callable[[syntax.Expression, Context, Names], ir.Expression]
+type BodyChecker = Callable[[syntax.Expression, Context, Names], ir.Expression]
 
 
 def check_any_quantifier(

@@ -20,7 +20,7 @@ from oneleader.spec.typechecking.order import process_in
 from oneleader.spec.typechecking.type_rules import report_mismatch
 from oneleader.spec.types import OptionType, ProcessType, SetType
 
-NarrowedOptions = frozenset[ir.Expression]
+type NarrowedOptions = frozenset[ir.Expression]
 """A set of optional expressions that are known not to be `none`."""
 
 NOTHING: NarrowedOptions = frozenset()

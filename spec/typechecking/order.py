@@ -8,7 +8,7 @@ from oneleader.spec.source import Span
 from oneleader.spec.syntax import Word
 from oneleader.spec.types import NAT, OptionType, ProcessType, SetType, Type
 
-LocalFactory = Callable[[Word, Type], ir.Local]
+type LocalFactory = Callable[[Word, Type], ir.Local]
 """A function that creates a variable with an unused identity."""
 
 

@@ -45,7 +45,7 @@ class Extent:
 _NOTHING = Extent(0, 0, 0)
 _COUNTED_TYPES = frozenset(get_args(ir.Expression | ir.Statement))
 
-ExtentTable = Mapping[tuple[type, str], Extent]
+type ExtentTable = Mapping[tuple[type, str], Extent]
 """The extents of definitions, keyed by `(Apply, name)`, and of procedures, keyed by `(Call, name)`."""
 
 

@@ -45,7 +45,7 @@ MAX_STATE_WORDS = 128
 DRAFT_WORDS = 2**16
 """The room for the unfinished steps of one state. If they do not fit, all successors are computed."""
 
-Gone = tuple[Name, ...]
+type Gone = tuple[Name, ...]
 """The processes that are permanently down."""
 
 

@@ -63,7 +63,7 @@ def replace_fair_actions_with_timers(protocol: Protocol) -> Protocol:
     )
 
 
-_Timers = dict[tuple[str, ir.Event], ir.Timer]
+type _Timers = dict[tuple[str, ir.Event], ir.Timer]
 """The timer for each fair event of each process type."""
 
 

@@ -39,7 +39,7 @@ FAR_HIGHER = 10_000
 LESS = (ir.Comparison.LESS, ir.Comparison.LESS_EQUAL)
 GREATER = (ir.Comparison.GREATER, ir.Comparison.GREATER_EQUAL)
 
-ArgumentCaps = Mapping[tuple[str, str], int]
+type ArgumentCaps = Mapping[tuple[str, str], int]
 
 
 def find_cutting_caps(model: Model, claim: ir.Property, raised_by: int) -> ArgumentCaps:

@@ -27,7 +27,7 @@ def with_faulty_phase_bounds(model: Model) -> Model:
     )
 
 
-VisitCallback = Callable[[], None]
+type VisitCallback = Callable[[], None]
 """A callback for each visited state. It raises an exception to stop the search."""
 
 

@@ -43,7 +43,7 @@ from oneleader.modelcheck.native.generation.emit_context import goals_of
 from oneleader.modelcheck.semantics.model import Model, State
 from oneleader.spec.protocol import Property
 
-Case = tuple[int, Gone]
+type Case = tuple[int, Gone]
 """The index of a sample, and the processes that are permanently down from then on."""
 
 

@@ -20,7 +20,7 @@ MAX_LINKS = 4
 MAX_COST = 80_000
 """The most work for all patterns. Slow failovers with frequent heartbeats would otherwise take too long."""
 
-Links = frozenset[tuple[int, int]]
+type Links = frozenset[tuple[int, int]]
 
 
 def find_broken_links(trials: Trials, settled: Start, failover: float) -> BrokenLinks | None:

@@ -19,7 +19,7 @@ EVALUATION_COST = 12
 """The number of known steps that take about as long as evaluating a handler or a property."""
 STARTS = (StepKind.RESTART, StepKind.DISK_LOSS)
 
-Locals = tuple[int, ...]
+type Locals = tuple[int, ...]
 """The number of each process's local state."""
 
 

@@ -54,7 +54,7 @@ class Deposal(NamedTuple):
     before: DisturbedRun
 
 
-Outcome = Deposal | bool
+type Outcome = Deposal | bool
 """True if the leader has stayed, and False if the run has had no leader with a working quorum to depose."""
 
 

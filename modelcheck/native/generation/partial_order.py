@@ -89,7 +89,7 @@ def _emit_lookup(name: str, values: list[int]) -> str:
     return f"static const int all_{name}[] = {{{', '.join(map(str, values))}}};\n#define {name}(p) all_{name}[p]"
 
 
-Bits = Iterable[tuple[int, dict[int, int]]]
+type Bits = Iterable[tuple[int, dict[int, int]]]
 """Pairs of a process type's index and masks by row word."""
 
 

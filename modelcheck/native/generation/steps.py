@@ -13,7 +13,7 @@ from oneleader.modelcheck.native.generation.world import emit_fault_steps
 from oneleader.spec.protocol import OnAction, OnInput, ProcessKind
 from oneleader.spec.types import count_of, is_nat
 
-Timeouts = Callable[[EmitContext, int, ProcessKind], Iterator[str]]
+type Timeouts = Callable[[EmitContext, int, ProcessKind], Iterator[str]]
 
 
 def expand(

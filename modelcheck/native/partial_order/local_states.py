@@ -30,7 +30,7 @@ RENAMINGS_PER_STATE = 4
 BYTES_PER_COMBINATION = 128
 """The memory for a combination in Python, apart from its words."""
 
-Choices = tuple[frozenset[int], ...]
+type Choices = tuple[frozenset[int], ...]
 """The local states of each process, as the bits that they set in a packed state."""
 
 

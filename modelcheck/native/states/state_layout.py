@@ -156,7 +156,7 @@ class MessageCode:
     receiver: str
 
 
-Content = PlainValue | ProcessCode | Members | MessageCode
+type Content = PlainValue | ProcessCode | Members | MessageCode
 
 
 @immutable

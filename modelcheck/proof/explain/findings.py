@@ -44,7 +44,7 @@ class Announcement:
     names: frozenset[str]
 
 
-Finding = Proof | Diagnosis | FoundClauses
+type Finding = Proof | Diagnosis | FoundClauses
 
 
 class Findings:

@@ -20,7 +20,7 @@ from oneleader.spec.protocol import LIVENESS_KINDS, Check, Network, Protocol, Ro
 NETWORK_FAULTS = ("loss", "duplication", "reordering")
 
 
-Cause = tuple[str, ...]
+type Cause = tuple[str, ...]
 """A set of faults, in spec syntax, that suffices to violate a property. It is empty if no fault is needed."""
 
 

@@ -35,7 +35,7 @@ WALKS, WALK_LENGTH = 40, 50
 DELIVERY_CHANCE = 0.8
 """How often a walk prefers a delivery, without which timeouts and faults would prevent all progress."""
 
-_Goals = Sequence[tuple[Model, dict[Premise, Property]]]
+type _Goals = Sequence[tuple[Model, dict[Premise, Property]]]
 
 
 def add_unmet_premises(verdicts: Sequence[Verdict], options: Options, *, is_strict: bool) -> Verdict:

@@ -30,7 +30,7 @@ MAX_VARIANTS = 2
 MAX_ASSIGNMENTS = 4
 MAX_TIMELY_VARIANTS, MAX_TIMELY_ASSIGNMENTS = 4, 6
 
-_Variant = tuple[list[Model], Row, Row]
+type _Variant = tuple[list[Model], Row, Row]
 """The models that differ only in their constants, their row, and that row before its bounds were raised."""
 
 

@@ -47,7 +47,7 @@ from oneleader.spec.protocol import Check, Protocol, Row
 ORDINARY_STATE_WORDS = 32
 """A model with larger states gets fewer steps, because each takes longer."""
 
-_Walked = tuple[Outcome, tuple[Step, ...]]
+type _Walked = tuple[Outcome, tuple[Step, ...]]
 """The outcome of the walks in one model, and the steps to its violation if it has one."""
 
 

@@ -26,7 +26,7 @@ from oneleader.modelcheck.search.verdict import Exploration, Verdict
 from oneleader.modelcheck.source_check.pending import call_after_checks
 from oneleader.spec.protocol import Check
 
-_Attempt = Callable[[Exploration, Options], Exploration]
+type _Attempt = Callable[[Exploration, Options], Exploration]
 
 
 def complete_coverage(verdict: Verdict, check: Check, options: Options) -> Verdict:

@@ -21,7 +21,7 @@ FIRST_TURN_STATES = 4_000_000
 """The limit from which a time abstraction takes turns with the plain search, because it can be the larger one."""
 
 
-LimitedSearch = Callable[[int], SearchResult]
+type LimitedSearch = Callable[[int], SearchResult]
 """Searches up to about a number of states, or without a limit if that is 0."""
 
 

@@ -45,7 +45,7 @@ from oneleader.spec.immutable import immutable
 if TYPE_CHECKING:
     from oneleader.modelcheck.sharded.search import ShardedSearch
 
-SearchFactory = Callable[[Limits], AbstractContextManager[RunningSearch]]
+type SearchFactory = Callable[[Limits], AbstractContextManager[RunningSearch]]
 
 
 @immutable

@@ -31,7 +31,7 @@ from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.modelcheck.traces.explain import explain_violation
 from oneleader.spec.protocol import PropertyKind
 
-RemarkCallback = Callable[[str], None]
+type RemarkCallback = Callable[[str], None]
 """A callback that receives each remark about the chosen engine before the search starts."""
 
 

@@ -31,7 +31,7 @@ from oneleader.modelcheck.traces.trace import Trace
 
 ANALYSIS_SECONDS = 10.0
 """The time budget passed to the search for reductions, which may use half of it."""
-Walker = Callable[[Sampling], Engine]
+type Walker = Callable[[Sampling], Engine]
 """Returns an engine that runs these random walks on a compiled model."""
 
 

@@ -46,7 +46,7 @@ class SafetyProof:
     facts: tuple[Proved, ...]
 
 
-Evidence = FinishedSearch | PartialSearch | LivenessCheck | SafetyProof
+type Evidence = FinishedSearch | PartialSearch | LivenessCheck | SafetyProof
 
 
 def answers(evidence: Evidence, question: Question) -> bool:

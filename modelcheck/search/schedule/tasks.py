@@ -305,7 +305,7 @@ class SpecStage:
         return self.name not in agenda.attempts and self.applies(agenda)
 
 
-Stage = SafetyStage | LivenessStage
+type Stage = SafetyStage | LivenessStage
 
 
 @immutable
@@ -324,4 +324,4 @@ class Round:
     must_finish: bool = False
 
 
-Plan = tuple[Round | SpecStage, ...]
+type Plan = tuple[Round | SpecStage, ...]

@@ -13,7 +13,7 @@ COMPARISONS = ("==", "!=", "<", "<=", ">", ">=")
 SMALL_NUMBER = 16
 
 Routine = syntax.HandlerItem | syntax.ProcedureItem | syntax.DefinitionItem
-Place = tuple[Routine | None, str]
+type Place = tuple[Routine | None, str]
 """A parameter with its declaration, or a variable with None."""
 
 

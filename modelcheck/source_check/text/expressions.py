@@ -25,7 +25,7 @@ from oneleader.modelcheck.source_check.text.values import (
 )
 from oneleader.spec import syntax
 
-Binder = syntax.QuantifiedOver | syntax.MessagesOver | syntax.LeadersOver
+type Binder = syntax.QuantifiedOver | syntax.MessagesOver | syntax.LeadersOver
 
 
 class Scope(NamedTuple):

@@ -20,7 +20,7 @@ Declaration = (
     | syntax.WritesItem
     | syntax.MappingPart
 )
-Place = int | tuple[str, str]
+type Place = int | tuple[str, str]
 """Something that has a process type: a declaration by its `id`, or "sender" or "receiver" with a message's name."""
 
 

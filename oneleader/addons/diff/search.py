@@ -28,7 +28,7 @@ from oneleader.modelcheck.native.bindings.engine import (
 from oneleader.modelcheck.native.bindings.trace_reconstruction import EngineMismatchError
 from oneleader.modelcheck.native.errors import NativeError
 
-Watch = Callable[[Progress], None]
+type Watch = Callable[[Progress], None]
 
 
 def search(

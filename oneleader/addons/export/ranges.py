@@ -18,8 +18,8 @@ from oneleader.spec.instance import Instance
 from oneleader.spec.traversal import inline_definitions, walk_expression
 from oneleader.spec.types import IntType, NatType, NumberType, Type, find_numeric_type, kind_of
 
-Numeric = NatType | IntType | NumberType
-Environment = dict[str, Interval]
+type Numeric = NatType | IntType | NumberType
+type Environment = dict[str, Interval]
 """The intervals of the running process's numeric variables."""
 
 

@@ -11,10 +11,10 @@ from typing import Any
 from oneleader.addons.fault_injection.lease_schema import VERSION, Object
 from oneleader.addons.fault_injection.lease_status import ApiError
 
-_Path = tuple[str, ...]
-_Manager = tuple[str, str]
+type _Path = tuple[str, ...]
+type _Manager = tuple[str, str]
 """A name and an operation, `Apply` or `Update`."""
-_Owners = dict[_Manager, set[_Path]]
+type _Owners = dict[_Manager, set[_Path]]
 _MAPS, _LISTS = ("labels", "annotations"), ("finalizers", "ownerReferences")
 _MISSING = object()
 

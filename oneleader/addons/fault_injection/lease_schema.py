@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from oneleader.addons.fault_injection.lease_status import GROUP, BadRequestError, InvalidError
 
 VERSION, KIND = f"{GROUP}/v1", "Lease"
-Object = Mapping[str, Any]
+type Object = Mapping[str, Any]
 """A JSON object, which is never modified."""
 
 

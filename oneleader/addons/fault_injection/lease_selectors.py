@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from oneleader.addons.fault_injection.lease_schema import LABEL_KEY, LABEL_VALUE, Object
 from oneleader.addons.fault_injection.lease_status import BadRequestError
 
-Selector = Callable[[Object], bool]
+type Selector = Callable[[Object], bool]
 """Tells whether a Lease is selected."""
 
 _SEPARATOR = re.compile(r",(?![^()]*\))")

@@ -38,7 +38,7 @@ OF_ONE_LINK = frozenset(
 """The hop-by-hop headers, which describe one connection and are not forwarded."""
 TARGET = re.compile(rb"(?:https?://[^/]*)?(?:/fencing-token/([^/]*)(?=/|\Z))?(.*)", re.DOTALL)
 """Splits a request target into the token and the path. Clients of a forward proxy send an absolute URL."""
-Headers = list[tuple[bytes, bytes]]
+type Headers = list[tuple[bytes, bytes]]
 
 
 @immutable

@@ -52,7 +52,7 @@ SHUTDOWN_GRACE_SECONDS = 10.0
 STOPPED = "the fencing proxy is shutting down"
 FINAL_MESSAGE_SECONDS = 1.0
 """The time in seconds that a client has to read the final message."""
-Stream = tuple[asyncio.StreamReader, asyncio.StreamWriter]
+type Stream = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
 
 @immutable

@@ -21,7 +21,7 @@ from oneleader.modelcheck.semantics.properties import is_quorum
 MAX_UNCONFIRMED = 3
 """The number of suspects that may turn out to be allowed before the others are left to the search."""
 
-Place = tuple[int, int]
+type Place = tuple[int, int]
 """A node, and the position of an event in its timeline."""
 
 

@@ -87,7 +87,7 @@ class UnclassifiedMutant:
     explanation: str
 
 
-Fate = KilledMutant | SurvivingMutant | EquivalentMutant | UnclassifiedMutant
+type Fate = KilledMutant | SurvivingMutant | EquivalentMutant | UnclassifiedMutant
 
 
 @immutable

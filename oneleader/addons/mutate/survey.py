@@ -41,7 +41,7 @@ MEMORY, TIMES = 2**27, 4
 this stops a search at the same point on a busy machine.
 """
 
-ProgressCallback = Callable[[MutantResult, int, int], None]
+type ProgressCallback = Callable[[MutantResult, int, int], None]
 """A progress callback. It receives each result, the number of mutants that this check has tested, and their total."""
 
 

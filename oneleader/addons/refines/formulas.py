@@ -21,7 +21,7 @@ from oneleader.spec import types
 from oneleader.spec.analysis.founders import FOUNDERS
 
 Formula = Any
-FlatValue = tuple[Formula, ...]
+type FlatValue = tuple[Formula, ...]
 """A value flattened into formulas. A set or an optional process has one Boolean per process. Any other option has a
 presence flag and its value, which is 0 if absent. A map is the concatenation of its entries.
 """

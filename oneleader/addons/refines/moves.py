@@ -57,14 +57,14 @@ from oneleader.spec.types import (
     kind_of,
 )
 
-Own = Mapping[str, FlatValue]
+type Own = Mapping[str, FlatValue]
 """The symbolic state of a process: its variables by name, its `UP` flag, and the armed flag of each timer.
 """
 UP = "is up"
 FIRST = Step(StepKind.ACTION, name="start")
 """The initialization step of a process."""
 
-LocalValues = Mapping[int, Symbolic]
+type LocalValues = Mapping[int, Symbolic]
 
 
 def name_timer_flag(timer: str) -> str:

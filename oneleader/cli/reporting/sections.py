@@ -25,7 +25,7 @@ from oneleader.report.subject import MAX_COMPARED_NODES, NODE_COUNTS, Cluster, S
 from oneleader.sizing.compare.requirements import find_objection
 from oneleader.spec.protocol import Protocol
 
-ProgressCallback = Callable[[str], None]
+type ProgressCallback = Callable[[str], None]
 
 
 def try_generate_node(protocol: Protocol, jobs: int | None = None) -> GeneratedPackage | str:

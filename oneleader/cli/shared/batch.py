@@ -16,7 +16,7 @@ from oneleader.spec.builtin import list_builtin_specs
 STATUS_BY_SEVERITY = (0, 3, 1, 2)
 """Success, unknown, violated and bad input. A run on several specs exits with the most severe one."""
 
-Emit = Callable[[Result], None]
+type Emit = Callable[[Result], None]
 """Receives the result for one spec."""
 
 

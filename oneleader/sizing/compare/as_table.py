@@ -138,7 +138,7 @@ def _build_estimate_row(title: str, get_estimate: Figure, form: str, format_valu
     return Line(title, figure, format_interval)
 
 
-Figure = Callable[[SizeResult], Estimate | None]
+type Figure = Callable[[SizeResult], Estimate | None]
 
 
 def _select_from_writes(select: Callable[[Writes], Estimate]) -> Figure:

@@ -48,7 +48,7 @@ class Round:
     is_parallel: bool = False
 
 
-Plan = tuple[Round | SpecStage, ...]
+type Plan = tuple[Round | SpecStage, ...]
 
 # The conditions of the stages
 

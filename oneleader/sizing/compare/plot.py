@@ -20,7 +20,7 @@ MILLISECONDS_PER_SECOND = 1000.0
 LOG_AXIS_MINIMUM = 1e-16
 """The smallest value drawn on a logarithmic axis."""
 
-Of = Callable[[SizeResult], Estimate | None]
+type Of = Callable[[SizeResult], Estimate | None]
 
 
 def render_figure(comparison: Comparison, form: str) -> bytes:

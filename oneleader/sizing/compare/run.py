@@ -20,7 +20,7 @@ from oneleader.sizing.compare.request import Listener, Request
 from oneleader.sizing.compare.result import Comparison
 from oneleader.spec.diagnostics import SpecError
 
-Emit = Callable[[Cells | StageRun], None]
+type Emit = Callable[[Cells | StageRun], None]
 
 
 def run_comparison(request: Request, listener: Listener, run: RunContext) -> Comparison:

@@ -13,9 +13,9 @@ from oneleader.runtime.simulation.world import Link
 from oneleader.sizing.trials.distributions import draw
 from oneleader.sizing.trials.world import World
 
-Processes = Mapping[str, Process[Any, Any]]
+type Processes = Mapping[str, Process[Any, Any]]
 """The process types of a generated package, by name."""
-Timings = Mapping[str, tuple[float, float]]
+type Timings = Mapping[str, tuple[float, float]]
 """The minimum and maximum duration in seconds of each timer that overrides the spec's."""
 
 

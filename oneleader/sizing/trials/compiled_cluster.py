@@ -41,7 +41,7 @@ MAX_MEMBERS, RANDOM_BYTES = 32, 1024
 NO_GOAL, ELECTED, CONFIRMED, DEPOSED, TIMED_OUT = range(5)
 REACHED, FAILED = -2, -3
 
-_Configuration = tuple[dict[Name, Process[Any, Any]], "array[float]"]
+type _Configuration = tuple[dict[Name, Process[Any, Any]], "array[float]"]
 _ComputeStep = ctypes.CFUNCTYPE(c_void_p, c_int64, c_int64, c_int64)
 _FillRandom = ctypes.CFUNCTYPE(c_int, c_int, c_void_p)
 _ComputeQuantile = ctypes.CFUNCTYPE(c_int, c_int, POINTER(c_double))

@@ -116,7 +116,7 @@ class Empirical:
         return f"{len(self.sorted_seconds):,} samples from {self.source}"
 
 
-Distribution = Constant | Uniform | Exponential | Lognormal | Empirical
+type Distribution = Constant | Uniform | Exponential | Lognormal | Empirical
 _BELOW_ONE = 1.0 - 2.0**-53
 
 

@@ -22,7 +22,7 @@ class Task[ResultT](Protocol):
     def __call__(self, processes: Processes) -> ResultT: ...
 
 
-Workers = Callable[[Sequence[Task[Any]]], Iterator[Any]]
+type Workers = Callable[[Sequence[Task[Any]]], Iterator[Any]]
 """A function that runs tasks and yields their results in task order."""
 
 

@@ -28,7 +28,7 @@ NODE_PORTS = range(30_000, 32_768)
 """These ports are below the ephemeral range, so no other socket is given the port of a node that is stopped."""
 
 
-GivenTables = Mapping[str, Mapping[str, GivenValue]]
+type GivenTables = Mapping[str, Mapping[str, GivenValue]]
 """The value of each `given` constant for each node, as in a configuration file."""
 
 

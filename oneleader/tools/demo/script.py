@@ -8,7 +8,7 @@ from oneleader.runtime.configuration.durations import DurationError, parse_durat
 from oneleader.spec.immutable import immutable
 
 Verb = Literal["kill", "pause", "resume", "restart", "cut", "heal"]
-Whom = int | Literal["leader", "all"]
+type Whom = int | Literal["leader", "all"]
 """The target of an action. Nodes are numbered from 1."""
 
 EXPECTED = (

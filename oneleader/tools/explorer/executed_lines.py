@@ -7,7 +7,7 @@ from oneleader.spec import protocol as ir
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Span
 
-Lines = Mapping[int, frozenset[int]]
+type Lines = Mapping[int, frozenset[int]]
 """Source lines by coverage point."""
 
 

@@ -23,7 +23,7 @@ from oneleader.tools.explorer.steps import Replayer
 from oneleader.tools.explorer.trace_files import present_trace
 from oneleader.tools.explorer.verdict import attach_run, check_spec
 
-ProgressCallback = Callable[[str], None]
+type ProgressCallback = Callable[[str], None]
 """A callback that receives progress messages."""
 
 RUN = DEFAULT_RUN.limit_optimization(QUICKLY_COMPILED)

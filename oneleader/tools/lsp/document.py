@@ -18,7 +18,7 @@ from oneleader.spec.typechecking.typecheck import build_symbol_table
 from oneleader.tools.lsp.declaration_symbols import iter_declaration_names
 from oneleader.tools.lsp.symbols import Declaration, NameUse, Symbol, SymbolKind, truncate_word
 
-Place = tuple[int, int]
+type Place = tuple[int, int]
 """A line and a column as in spans: both start at 1, and columns count characters."""
 
 

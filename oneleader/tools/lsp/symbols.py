@@ -86,7 +86,7 @@ def make_top_level_scope(kind: str | None) -> Scope:
     return Scope(Context(kind, {}, others=True, steps=True, observes=True, network=True), {})
 
 
-ExpectedType = Type | Expression | None
+type ExpectedType = Type | Expression | None
 """The expected type at a position, given directly or by a neighbouring expression."""
 
 

@@ -37,8 +37,8 @@ from oneleader.tools.simulate.world import World, list_operations, schedule_of
 SHRINK_SLACK_SECONDS = 1.0
 """How many seconds later than the original a shrunk run may fail."""
 
-Problem = PropertyViolatedError | StepNotAllowedError | TwoLeadersError
-Processes = Mapping[str, Process[Any, Any]]
+type Problem = PropertyViolatedError | StepNotAllowedError | TwoLeadersError
+type Processes = Mapping[str, Process[Any, Any]]
 
 
 @immutable

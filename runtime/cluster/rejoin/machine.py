@@ -19,7 +19,7 @@ from msgspec.structs import replace
 from oneleader.runtime.protocol.notes import Answer, Question
 from oneleader.runtime.protocol.register.entries import EncodedEntry
 
-CompletesQuorum = Callable[[frozenset[int]], bool]
+type CompletesQuorum = Callable[[frozenset[int]], bool]
 """Tests whether some peers and the rejoining node together are a quorum."""
 
 

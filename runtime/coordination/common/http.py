@@ -41,7 +41,7 @@ class Reply(NamedTuple):
         return kind(f"{what} failed with status {self.status}: {excerpt}")
 
 
-Headers = Callable[[], Mapping[str, str]]
+type Headers = Callable[[], Mapping[str, str]]
 
 
 def is_busy(reply: Reply) -> bool:

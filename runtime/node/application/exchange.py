@@ -15,7 +15,7 @@ from oneleader.runtime.protocol.process import Name
 from oneleader.runtime.replica.input_arguments import number_processes
 from oneleader.runtime.replica.replica import ClosedError, Replica
 
-Guard = Callable[[], bool]
+type Guard = Callable[[], bool]
 """A condition that an input needs when its step is due, in addition to the guard in the spec."""
 
 

@@ -8,7 +8,7 @@ from oneleader.runtime.protocol.process import Name
 
 log = logging.getLogger("oneleader")
 
-Changed = Callable[[int | None], None]
+type Changed = Callable[[int | None], None]
 """A callback that receives the fencing token when leadership is confirmed, and None when it is lost."""
 
 

@@ -42,10 +42,10 @@ class Sample:
     """A cache of the in-flight messages, projected onto some of their fields."""
 
 
-Test = Callable[[Sample, tuple[types.Value, ...]], bool]
+type Test = Callable[[Sample, tuple[types.Value, ...]], bool]
 
 
-Filling = ir.Local | ir.Constant | None
+type Filling = ir.Local | ir.Constant | None
 """The pattern for a message argument: a variable, a constant, or None as a wildcard."""
 
 

@@ -12,7 +12,7 @@ from oneleader.modelcheck.proof.invariants.relational.frames import Clause
 from oneleader.modelcheck.proof.invariants.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.invariants.templates.shapes import Candidate
 
-InvariantPart = Clause | Candidate | Lemma | str
+type InvariantPart = Clause | Candidate | Lemma | str
 """A part of an invariant. A property is represented by its name."""
 FIRST_SIZE, SINGLE_PROCESS, LARGER_SIZE = 3, 1, 4
 """The sizes of the small worlds, in order.

@@ -24,7 +24,7 @@ class Goal:
     name: str
 
 
-ProofGoal = InvariantPart | Goal
+type ProofGoal = InvariantPart | Goal
 ANY_STATE = ""
 """Used in place of a step name for a goal about states."""
 

@@ -35,7 +35,7 @@ from oneleader.spec.immutable import immutable
 SAMPLED_SIZES = (1, 2, 3, 4, 5)
 """Quorums of 3 processes are so small that many clauses hold only there, and some hold for 3 and 4 but not for 5."""
 
-SourceFactory = Callable[[Mapping[int, Setting], frozenset[str], bool, RunContext], ClauseSource]
+type SourceFactory = Callable[[Mapping[int, Setting], frozenset[str], bool, RunContext], ClauseSource]
 """Creates a source from the settings, the singleton kinds, whether clauses may mention past leaders, and a run."""
 
 

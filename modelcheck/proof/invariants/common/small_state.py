@@ -31,7 +31,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.traversal import find_nodes, substitute_self, walk_nodes
 from oneleader.spec.types import NAT, BoolType, EnumType, IntType, NatType, NumberType, OptionType, ProcessType, kind_of
 
-Bindings = Mapping[int, Symbolic]
+type Bindings = Mapping[int, Symbolic]
 """The values of variables, by identity."""
 NO_BINDINGS: Bindings = {}
 

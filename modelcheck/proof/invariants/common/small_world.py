@@ -37,7 +37,7 @@ from oneleader.spec.protocol import (
 from oneleader.spec.types import IntType, find_numeric_type
 
 Truths = NDArray[np.bool_]
-Payload = tuple[logic.Term, ...]
+type Payload = tuple[logic.Term, ...]
 INITIAL_STEP_NAME = "initialization"
 PAYLOAD_SLOTS = 3
 """The number of distinct payloads per message type, and of distinct tokens in the leader history."""

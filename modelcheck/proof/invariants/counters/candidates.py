@@ -38,7 +38,7 @@ SAMPLE_STRIDE = 5
 MAX_CANDIDATES = 5000
 """The most candidates that are tried. Sampling and encoding many more would take minutes."""
 NUMBERS = range(5)
-Conditions = tuple[ir.Expression, ...]
+type Conditions = tuple[ir.Expression, ...]
 
 
 class CountingClauses(ClauseSource):

@@ -37,7 +37,7 @@ class Entity:
     lists: tuple[ListValue, ...] = ()
 
 
-Key = tuple[Column, ...]
+type Key = tuple[Column, ...]
 """Columns that are compared lexicographically."""
 
 

@@ -10,7 +10,7 @@ from oneleader.spec.analysis.own_quorum import QUORUM
 from oneleader.spec.traversal import find_nodes, find_reads, inline_definitions
 from oneleader.spec.types import BOOL
 
-Family = frozenset[Place]
+type Family = frozenset[Place]
 
 
 class DataFlow:

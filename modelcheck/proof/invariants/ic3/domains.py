@@ -27,7 +27,7 @@ MAX_COUNTED_VALUE = 16
 FIRST_FIELD = 2
 """The column of a message's first argument, after its sender and its receiver."""
 
-Place = tuple[str, str | int]
+type Place = tuple[str, str | int]
 """A process type and a variable, a table and a column, or "" and the identity of a local."""
 TOKEN: Place = (LED, 1)
 

@@ -18,7 +18,7 @@ from oneleader.spec import types
 from oneleader.spec.typechecking.order import compare_pairs, decode_pair
 
 Row = tuple[Any, ...]
-Variables = dict[tuple[str, Name | None], Symbolic]
+type Variables = dict[tuple[str, Name | None], Symbolic]
 """The values of one process, by variable and key."""
 Binder = ir.Quantification | ir.MessageQuantification | ir.LeaderQuantification
 

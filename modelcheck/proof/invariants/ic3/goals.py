@@ -49,7 +49,7 @@ MAX_CASES = 8
 """The most cases into which a conjunction is multiplied out."""
 MAX_ANCHORINGS = 12
 
-Anchors = tuple[ir.Expression, ...]
+type Anchors = tuple[ir.Expression, ...]
 
 
 @immutable

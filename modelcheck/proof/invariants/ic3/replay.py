@@ -32,7 +32,7 @@ MAX_STATES = 200
 """The number of states that are followed at once. They differ in arguments, and in how often an event happens."""
 MAX_ASSIGNMENTS = 8
 
-Label = tuple[Event, Name, Name | None]
+type Label = tuple[Event, Name, Name | None]
 """An event, the process at which it happens, and the sender if it is a delivery."""
 
 

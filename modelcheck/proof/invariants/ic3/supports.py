@@ -6,7 +6,7 @@ from oneleader.modelcheck.proof.invariants.ic3.frames import add_lemma
 from oneleader.modelcheck.proof.invariants.ic3.gates import GateSolver
 from oneleader.modelcheck.proof.invariants.ic3.vocabulary import Cube, Vocabulary
 
-Hypothesis = Cube | str
+type Hypothesis = Cube | str
 """A lemma, or the name of a clause that was proved before."""
 
 

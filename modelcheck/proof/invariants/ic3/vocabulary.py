@@ -23,7 +23,7 @@ from oneleader.modelcheck.proof.invariants.ic3.gates import FALSE
 from oneleader.modelcheck.proof.invariants.ic3.system import System
 from oneleader.modelcheck.semantics.model import Name
 
-Cube = frozenset[int]
+type Cube = frozenset[int]
 """A conjunction of literals about the state. As a lemma, it is false in every reachable state."""
 
 

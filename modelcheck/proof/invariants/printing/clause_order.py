@@ -13,7 +13,7 @@ from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.types import EnumType, OptionType, ProcessType, is_number
 
-Pair = tuple[ir.Local, ir.Local]
+type Pair = tuple[ir.Local, ir.Local]
 """Two variables that stand for distinct processes."""
 
 

@@ -60,7 +60,7 @@ NONE = -1
 
 Table = NDArray[np.int32]
 """One row per fact: the index of its state, followed by its columns."""
-Tables = dict[str, Table]
+type Tables = dict[str, Table]
 """Tables by the name of their fact type. `Fact.select_rows` adds the selections and joins that it computes."""
 Keys = NDArray[np.int64]
 HASH_MULTIPLIER = 1_000_003

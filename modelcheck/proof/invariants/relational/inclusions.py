@@ -48,7 +48,7 @@ from oneleader.spec.protocol import (
 from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.types import OptionType, is_number
 
-Ties = tuple[tuple[int, int], ...]
+type Ties = tuple[tuple[int, int], ...]
 """Pairs of a subject's column and a witness's column, by index, that are equal."""
 MAX_MODE_PREMISES = 2
 """The maximum number of premises about a process's flags and roles."""

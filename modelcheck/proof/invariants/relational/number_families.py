@@ -12,7 +12,7 @@ from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import find_nodes, walk_with_callees
 from oneleader.spec.types import find_numeric_type, kind_of
 
-Place = tuple[str, str | int]
+type Place = tuple[str, str | int]
 """A process type and a variable, a message and the index of a field, or the qualified parameter of an input and 0."""
 TOKEN: Place = ("", 0)
 

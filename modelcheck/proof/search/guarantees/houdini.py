@@ -20,7 +20,7 @@ SAMPLE_SIZE = 3
 QUICK_SECONDS, ANY_SIZE_SECONDS = 0.5, 5.0
 """The time limits of a first attempt, and of one for any number of nodes. A query that holds takes milliseconds."""
 
-Build = Callable[[Basis, Sequence[int | None]], Iterable[Query]]
+type Build = Callable[[Basis, Sequence[int | None]], Iterable[Query]]
 """Builds the obligations for some sizes, where None is any number. It may raise UnmetError or UnprovableError."""
 
 

@@ -12,7 +12,7 @@ from oneleader.modelcheck.proof.trusted.recovery.confirmation import confirm_rec
 from oneleader.modelcheck.proof.trusted.recovery.obligation import RecoveryObligation, list_sides
 from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof, Schedule, Strategy
 
-Instantiate = Callable[[int | None], tuple[Setting, Sequence[StatePredicate]]]
+type Instantiate = Callable[[int | None], tuple[Setting, Sequence[StatePredicate]]]
 """Returns the setting and the invariant for a cluster size."""
 
 TEMPLATE_SIZE = 5

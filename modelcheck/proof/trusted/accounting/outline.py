@@ -7,7 +7,7 @@ from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.modelcheck.source_check.result import SourceMismatchError
 from oneleader.spec.protocol import Fault, Network, Protocol
 
-Formulas = Mapping[str, frozenset[str]]
+type Formulas = Mapping[str, frozenset[str]]
 """The symbols that each formula mentions, by its name. Those of the state after a step start with `next/`."""
 
 

@@ -9,7 +9,7 @@ from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec import protocol as ir
 from oneleader.spec.traversal import find_reads
 
-RequiredStep = tuple[StepKind, str | None, int | str | None]
+type RequiredStep = tuple[StepKind, str | None, int | str | None]
 """A kind of step, its process type, and its handler or else its message or timer. None matches anything."""
 
 

@@ -21,7 +21,7 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-Clause = tuple[int, ...]
+type Clause = tuple[int, ...]
 
 MAX_VARIABLE = 999_999_999
 """The largest variable number that the text formats allow."""
@@ -52,7 +52,7 @@ def check_refutation(clauses: Iterable[Clause], steps: Iterable[ProofStep]) -> N
         raise ProofError("the proof ends without the empty clause")
 
 
-WatchedClause = list[int]
+type WatchedClause = list[int]
 """The literals of a clause, with its two watched literals first."""
 
 

@@ -145,7 +145,7 @@ class CertificateVerdict:
         )
 
 
-Tell = Callable[[SizeCheckResult], None]
+type Tell = Callable[[SizeCheckResult], None]
 """Receives the result for each size as soon as it is verified."""
 
 

@@ -51,7 +51,7 @@ LAYOUT_SIZES = (4, 5, 6, 7)
 COMMENT = re.compile(r"^;[^\r\n]*$", re.MULTILINE)
 """A comment line of SMT-LIB. Another build may word its comments differently."""
 
-Answers = list[tuple[str, bytes]]
+type Answers = list[tuple[str, bytes]]
 """The solver's answer for each goal of an obligation, with a proof if one was requested."""
 
 

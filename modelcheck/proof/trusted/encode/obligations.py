@@ -265,7 +265,7 @@ def _declare_minority(setting: Setting) -> tuple[tuple[str, tuple[str, ...], str
 
 # Text ----------------------------------------------------------------------------------------------------------------
 
-Uses = Mapping[str, tuple[str, ...]]
+type Uses = Mapping[str, tuple[str, ...]]
 """The names of the hypotheses that are sufficient for each goal."""
 
 BEFORE = "invariant-before/"
@@ -426,7 +426,7 @@ def render_combined_query(setting: Setting, obligation: Obligation, cache: dict[
 
 MAX_INSTANCE_TERMS = 100_000
 """A hypothesis keeps its quantifiers if its instances would have more terms than this, as with two messages."""
-Choices = list[tuple[logic.Term, ...]]
+type Choices = list[tuple[logic.Term, ...]]
 """Tuples of terms to substitute for the variables of a universal formula."""
 
 

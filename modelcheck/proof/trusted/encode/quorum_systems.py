@@ -19,7 +19,7 @@ from oneleader.spec.types import BOOL, SetType
 
 SAMPLE_SIZES = (1, 2, 3, 4, 5)
 
-ModelFactory = Callable[[str, int], Model]
+type ModelFactory = Callable[[str, int], Model]
 """Returns a model with the given number of processes of one type."""
 
 

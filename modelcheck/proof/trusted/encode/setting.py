@@ -54,7 +54,7 @@ class Symbol:
     result: str
 
 
-View = Callable[[str, tuple[logic.Term, ...]], logic.Term]
+type View = Callable[[str, tuple[logic.Term, ...]], logic.Term]
 """A symbolic state, which maps a symbol and its arguments to a term."""
 
 _variable_counter = count()

@@ -46,7 +46,7 @@ LINE_WIDTH = 110
 MAX_UNSHARED_CHARS = 100_000
 """The length in characters above which a formula's repeated subexpressions are shared with `let`."""
 
-Text = str | list["Text"]
+type Text = str | list["Text"]
 """An S-expression."""
 
 

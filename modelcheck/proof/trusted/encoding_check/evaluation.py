@@ -31,10 +31,10 @@ BINARY_OPERATORS: dict[str, Callable[[Any, Any], Any]] = {
     "mod": operator.mod,
 }
 
-Compiled = Callable[[Environment], Any]
-Goal = tuple[Formula, bool]
+type Compiled = Callable[[Environment], Any]
+type Goal = tuple[Formula, bool]
 """A formula, and the value that it should have."""
-Plan = Callable[[Environment], Iterable[None]]
+type Plan = Callable[[Environment], Iterable[None]]
 """Writes one solution after another into the environment, and yields after each."""
 
 

@@ -5,9 +5,9 @@ from collections.abc import Callable, Mapping
 from functools import lru_cache
 from typing import Any, NamedTuple
 
-Environment = dict[str, Any]
+type Environment = dict[str, Any]
 """The value of each symbol and variable, by name."""
-Variables = tuple[tuple[str, str], ...]
+type Variables = tuple[tuple[str, str], ...]
 """Names with their sorts."""
 
 COMMENT = re.compile(r"^;.*", re.MULTILINE)

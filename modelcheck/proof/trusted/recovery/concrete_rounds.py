@@ -9,8 +9,8 @@ from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.modelcheck.semantics.model import Model, Packet, ProcessState
 from oneleader.spec.protocol import OnAction, OnTimeout
 
-Processes = tuple[ProcessState, ...]
-Mail = frozenset[tuple[tuple[str, int, int], Packet]]
+type Processes = tuple[ProcessState, ...]
+type Mail = frozenset[tuple[tuple[str, int, int], Packet]]
 """The newest undelivered message for each message type, sender and receiver."""
 
 

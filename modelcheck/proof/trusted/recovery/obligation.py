@@ -41,7 +41,7 @@ from oneleader.spec.source import NOWHERE
 from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.types import NatType, ProcessType
 
-Side = tuple[int, ...] | None
+type Side = tuple[int, ...] | None
 """The numbers of the survivors. For any number of nodes, it is None: the goal says who survives."""
 
 GREATEST_TOKEN = logic.apply("greatest-token", logic.NUMBER)

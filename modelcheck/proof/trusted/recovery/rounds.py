@@ -44,7 +44,7 @@ from oneleader.spec.environment import StateLoss
 from oneleader.spec.protocol import Fault, FaultKind, Network
 from oneleader.spec.types import SetType
 
-Predicate = Callable[[Term], Term]
+type Predicate = Callable[[Term], Term]
 """A set of processes, given by its membership condition."""
 
 MAIL = "new-mail/"

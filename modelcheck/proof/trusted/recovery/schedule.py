@@ -56,7 +56,7 @@ class Round:
         return f"{self.kind} {self.name} at the {self.at}"
 
 
-Schedule = tuple[Round, ...]
+type Schedule = tuple[Round, ...]
 
 
 @immutable

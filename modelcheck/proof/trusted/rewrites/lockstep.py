@@ -29,7 +29,7 @@ SIZES = (1, 2, 3, 4, 5)
 EVENTS_PER_SIZE = 400
 FORM_NAME = "the prover's rewriting of vote counters"
 
-Outcome = tuple[ProcessState, tuple[Packet, ...]] | None
+type Outcome = tuple[ProcessState, tuple[Packet, ...]] | None
 """The state and the messages of a process after a step, or None after a runtime error."""
 
 

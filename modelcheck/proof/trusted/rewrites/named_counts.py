@@ -11,7 +11,7 @@ from oneleader.spec.traversal import contains_node, find_nodes, find_reads, subs
 from oneleader.spec.types import is_number
 
 Block = tuple[ir.Statement, ...]
-Bindings = Mapping[ir.Local, ir.Expression]
+type Bindings = Mapping[ir.Local, ir.Expression]
 
 
 @lru_cache(maxsize=8)

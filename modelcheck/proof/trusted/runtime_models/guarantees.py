@@ -47,7 +47,7 @@ DRIFT_LEMMA = """; clocks whose rates are within 1 +- drift differ by at most th
 (check-sat)
 """
 
-Builder = Callable[[Protocol, Basis, int | None], Iterable[Query]]
+type Builder = Callable[[Protocol, Basis, int | None], Iterable[Query]]
 
 
 class Guarantee(Enum):

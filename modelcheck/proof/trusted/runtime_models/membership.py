@@ -37,7 +37,7 @@ INTERSECTION = "quorums of near configurations intersect"
 COMPLETE = "a winner knows every earlier change"
 UNIQUE = "a token has one winner"
 LATEST = "a publication has the latest configuration or its parent"
-Stamp = tuple[Value, Value]
+type Stamp = tuple[Value, Value]
 """The token under which a configuration was published, and its version."""
 
 

@@ -23,7 +23,7 @@ from oneleader.modelcheck.proof.trusted.runtime_models.spec_step import (
 )
 from oneleader.modelcheck.semantics.model import StepKind
 
-Stamp = tuple[logic.Term, logic.Term]
+type Stamp = tuple[logic.Term, logic.Term]
 
 
 class MembershipStep:

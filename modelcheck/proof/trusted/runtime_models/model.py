@@ -65,7 +65,7 @@ class State:
 
 Step = tuple[Value, State]
 """The condition under which a step is enabled, and the state after it."""
-Hint = tuple[Value, ...]
+type Hint = tuple[Value, ...]
 """The name of an axiom or a clause, followed by the terms at which to instantiate it."""
 
 

@@ -37,7 +37,7 @@ UNIQUE = "a token has one winner"
 CROSSING = "each token was crossed with the base"
 OUTDATED = "a retired configuration has only older stamps"
 ORDERED = "configurations that are far apart never coexist"
-Stamp = tuple[Value, Value]
+type Stamp = tuple[Value, Value]
 """The token under which a configuration was published, and its version."""
 
 

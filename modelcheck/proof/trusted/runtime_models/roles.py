@@ -13,7 +13,7 @@ from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import find_nodes, walk_nodes
 from oneleader.spec.types import BoolType, EnumType, NatType, OptionType, ProcessType, SetType, Type
 
-Flags = tuple[tuple[int, bool | str], ...]
+type Flags = tuple[tuple[int, bool | str], ...]
 """The positions and values of some Boolean or enumerated arguments of a message."""
 
 

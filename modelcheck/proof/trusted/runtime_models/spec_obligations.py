@@ -39,7 +39,7 @@ class Requirement(NamedTuple):
     stored: tuple[str, ...] = ()
 
 
-Obligations = Iterator[Requirement]
+type Obligations = Iterator[Requirement]
 
 
 def _read_token(step: SpecStep, message: str, arguments: Arguments) -> logic.Term:

@@ -67,7 +67,7 @@ from oneleader.spec.protocol import Fault, FaultKind, Protocol
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.traversal import find_reads, walk_with_callees
 
-Demand = tuple[str, Gap, logic.Term]
+type Demand = tuple[str, Gap, logic.Term]
 """A goal: its name in the accounting, the gap that it leaves unless it is proved, and its formula."""
 
 USE_MAJORITIES = "require more nodes in `quorum`, for example by adding the condition that they are a majority"

@@ -27,11 +27,11 @@ from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.spec.analysis.own_quorum import find_local_quorum
 from oneleader.spec.protocol import Expression, OnMessage
 
-Contains = Callable[[Term], Term]
+type Contains = Callable[[Term], Term]
 """A set of nodes, as a membership test."""
-Arguments = Callable[[int], Symbolic]
+type Arguments = Callable[[int], Symbolic]
 """The arguments of a message, by position."""
-MessageTest = Callable[[Term, Arguments], Term]
+type MessageTest = Callable[[Term, Arguments], Term]
 """A condition on a message, given the node at its other end and its arguments."""
 
 

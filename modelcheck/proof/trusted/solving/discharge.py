@@ -48,7 +48,7 @@ from oneleader.modelcheck.proof.trusted.solving.solver_queue import SolverQueue
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN
 from oneleader.spec.protocol import Constant
 
-Needs = Mapping[tuple[str, str], tuple[str, ...]]
+type Needs = Mapping[tuple[str, str], tuple[str, ...]]
 """The clauses that are probably sufficient, by step name and goal. The step name is empty for a goal about states."""
 MAX_SCRIPT_CHARACTERS = 500_000
 """Z3 takes longer to work through such a script than three processes take to supply small cores."""

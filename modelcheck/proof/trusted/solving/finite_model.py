@@ -9,7 +9,7 @@ from oneleader.modelcheck.proof.trusted.encode import logic
 from oneleader.modelcheck.proof.trusted.encode.instances import split_quantifier
 from oneleader.modelcheck.proof.trusted.encode.logic import Term
 
-Binding = Mapping[Term, int]
+type Binding = Mapping[Term, int]
 """The values of variables. Every value is a number, and so is a truth value."""
 
 CONNECTIVES = ("and", "or", "not", "=>")

@@ -35,8 +35,8 @@ INCREMENTAL_SECONDS = 0.3
 SMALL_SIZE = 3
 """The size at which the solver copes with all hypotheses."""
 CAUTIOUS_SETTINGS = (":qi.eager_threshold 2.0", ":mbqi false")
-UsedHypotheses = dict[str, dict[str, tuple[str, ...]]]
-OpenGoals = dict[tuple[str, str], str]
+type UsedHypotheses = dict[str, dict[str, tuple[str, ...]]]
+type OpenGoals = dict[tuple[str, str], str]
 """By obligation and goal: the hypotheses that were used, and the answers for the unproved goals."""
 
 

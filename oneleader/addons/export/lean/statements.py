@@ -25,7 +25,7 @@ from oneleader.spec import types
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import walk_nodes
 
-Lines = list[str]
+type Lines = list[str]
 FAILED = ("failed",)
 Field = tuple[str, ...]
 

@@ -16,7 +16,7 @@ from oneleader.addons.export.murphi.text import FALSE, OTHER, TRUE, Code, all_of
 from oneleader.addons.export.murphi.values import ValueCode, read_variable
 from oneleader.spec.protocol import LeaderQuantification, Local, Message, MessageQuantification, Quantifier
 
-Body = Callable[[dict[int, ValueCode]], Code]
+type Body = Callable[[dict[int, ValueCode]], Code]
 """Translates the body of a quantifier, given the values of its bound variables."""
 
 

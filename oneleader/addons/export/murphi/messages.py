@@ -9,7 +9,7 @@ from oneleader.addons.export.murphi.values import MapCode, OptionCode, ValueCode
 from oneleader.spec import types
 from oneleader.spec.protocol import Message
 
-Lines = list[str]
+type Lines = list[str]
 
 
 def uses_message_arrays(tables: Tables) -> bool:

@@ -33,7 +33,7 @@ from oneleader.spec import types
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Message, Protocol
 
-Lines = list[str]
+type Lines = list[str]
 
 
 @immutable
@@ -59,7 +59,7 @@ def list_links(protocol: Protocol) -> tuple[tuple[str, str], ...]:
     return tuple(dict.fromkeys((m.sender, m.receiver) for m in protocol.messages))
 
 
-Entries = list[tuple[types.Type, ValueCode, tuple[int, int]]]
+type Entries = list[tuple[types.Type, ValueCode, tuple[int, int]]]
 """Values that index an array, each with its type and numeric range."""
 
 

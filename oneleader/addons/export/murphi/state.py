@@ -36,7 +36,7 @@ from oneleader.spec.environment import ProcessStep, StateLoss, find_state_losses
 from oneleader.spec.instance import Instance
 from oneleader.spec.traversal import sort_callees_first, walk_with_callees
 
-Lines = list[str]
+type Lines = list[str]
 
 
 @dataclass

@@ -35,7 +35,7 @@ class MapCode:
     place: str | None = None
 
 
-ValueCode = Code | OptionCode | SetCode | MapCode
+type ValueCode = Code | OptionCode | SetCode | MapCode
 
 
 def read_variable(place: str, type_: types.Type) -> ValueCode:

@@ -34,7 +34,7 @@ from oneleader.spec.instance import Instance
 from oneleader.spec.source import NOWHERE, Span
 
 LINE_COLUMNS = 100
-Lines = list[str]
+type Lines = list[str]
 IGNORED = "No guard is true, so the timer is only disarmed."
 SELF, TARGET = Text("self"), Text("l[2]")
 

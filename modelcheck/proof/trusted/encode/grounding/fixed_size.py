@@ -32,9 +32,9 @@ class Entry:
     columns: tuple[logic.Term, ...]
 
 
-Entries = Mapping[str, Sequence[Entry]]
+type Entries = Mapping[str, Sequence[Entry]]
 """The entries of each relation, by its ground name, such as `sent/vote@b/0/1`."""
-Others = Callable[[str, tuple[logic.Term, ...]], logic.Term]
+type Others = Callable[[str, tuple[logic.Term, ...]], logic.Term]
 """Returns the formula that a relation contains a tuple that is not among its known entries."""
 
 

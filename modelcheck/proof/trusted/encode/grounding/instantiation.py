@@ -17,7 +17,7 @@ from oneleader.modelcheck.proof.trusted.encode.logic import (
 )
 from oneleader.modelcheck.proof.trusted.encode.setting import is_link_end_symbol
 
-Numbers = Mapping[str, tuple[Term, ...]]
+type Numbers = Mapping[str, tuple[Term, ...]]
 """The terms to instantiate quantifiers with, for each numeric sort."""
 
 

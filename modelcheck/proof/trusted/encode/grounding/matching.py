@@ -17,7 +17,7 @@ from oneleader.modelcheck.proof.trusted.encode.setting import Setting, finite_va
 INSTANTIATION_ROUNDS = 2
 """An instance can mention further messages, which trigger more instances. This limits the number of rounds."""
 
-Known = Mapping[str, Iterable[logic.Term]]
+type Known = Mapping[str, Iterable[logic.Term]]
 """The ground applications of each relation that occur in the formulas."""
 
 

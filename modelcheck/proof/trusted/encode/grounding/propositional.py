@@ -30,8 +30,8 @@ from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.encode.smtlib import quorum_kinds
 from oneleader.spec.analysis.constants import find_constant_quorum
 
-Clause = tuple[int, ...]
-Case = tuple[int, logic.Term | None, int]
+type Clause = tuple[int, ...]
+type Case = tuple[int, logic.Term | None, int]
 """(literal, base, offset): if the literal is true, the number is `base + offset`. A base of None stands for zero."""
 
 TRUE_LITERAL = 1

@@ -14,7 +14,7 @@ from oneleader.modelcheck.proof.trusted.encode.transitions.units import Changes,
 from oneleader.spec.lowering.indexed_timers import name_armed_variable
 from oneleader.spec.protocol import Clocks, Message, PauseClock, TimerClock
 
-Place = tuple[logic.Term, ...]
+type Place = tuple[logic.Term, ...]
 """A process, followed by the index if its timer has one."""
 
 

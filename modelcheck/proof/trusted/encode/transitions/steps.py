@@ -98,7 +98,7 @@ def _iter_units(before: IntermediateState, is_unconditional: bool) -> Iterator[U
 
 # Events --------------------------------------------------------------------------------------------------------------
 
-Known = Mapping[int, Symbolic]
+type Known = Mapping[int, Symbolic]
 """The values that an event binds, by the identity of the handler's local."""
 
 

@@ -16,7 +16,7 @@ POST_STATE_PREFIX = "next/"
 Changes = dict[str, Callable[[tuple[Term, ...]], Term]]
 """The new values of symbols, by name, as functions of their arguments. Each is expressed over the pre-state."""
 
-Functions = tuple[tuple[str, tuple[str, ...], str], ...]
+type Functions = tuple[tuple[str, tuple[str, ...], str], ...]
 """Function declarations, as (name, argument sorts, result sort)."""
 
 
