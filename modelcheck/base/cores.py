@@ -20,8 +20,7 @@ def count_default_jobs(root: Path = Path("/")) -> int:
 
 def count_usable_cores(root: Path = Path("/")) -> int:
     """Return the number of cores that the CPU affinity and all cgroup quotas allow."""
-    allowed = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
-    return min([allowed, *_read_quotas(root)])
+    return min([os.process_cpu_count() or 1, *_read_quotas(root)])
 
 
 def _read_quotas(root: Path) -> Iterator[int]:

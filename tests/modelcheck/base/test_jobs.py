@@ -124,7 +124,7 @@ def test_cpu_time_is_converted_from_the_ticks_of_macos(monkeypatch):
 )
 def test_usable_cores_follow_the_affinity_and_the_quotas(group, files, expected, tmp_path, monkeypatch):
     monkeypatch.setattr(os, "cpu_count", lambda: 64)
-    monkeypatch.setattr(os, "sched_getaffinity", lambda _: set(range(8)), raising=False)
+    monkeypatch.setattr(os, "process_cpu_count", lambda: 8)
     contents = {"proc/self/cgroup": group} | {f"sys/fs/cgroup/{name}": text for name, text in files.items()}
     for name, text in contents.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
@@ -134,7 +134,7 @@ def test_usable_cores_follow_the_affinity_and_the_quotas(group, files, expected,
 
 @pytest.mark.parametrize(("mebibytes", "expected"), [(100, 1), (1024, 2), (65_536, 16)])
 def test_default_jobs_fit_the_free_memory(mebibytes, expected, tmp_path, monkeypatch):
-    monkeypatch.setattr(os, "sched_getaffinity", lambda _: range(16), raising=False)
+    monkeypatch.setattr(os, "process_cpu_count", lambda: 16)
     (tmp_path / "proc").mkdir()
     (tmp_path / "proc/meminfo").write_text(f"MemAvailable: {mebibytes * 1024} kB\n")
     assert count_default_jobs(tmp_path) == expected
