@@ -9,7 +9,7 @@ from itertools import groupby
 from oneleader.codegen.python.layout import INDENT_COLUMNS, LINE_COLUMNS
 from oneleader.spec.immutable import immutable
 
-FUTURE, STANDARD, OTHERS, OWN, RELATIVE = range(5)
+STANDARD, OTHERS, OWN, RELATIVE = range(4)
 """The import sections, in order."""
 
 
@@ -35,7 +35,7 @@ def import_lines(
     imports: Iterable[ast.Import | ast.ImportFrom], used: Collection[str], own: Collection[str]
 ) -> list[str]:
     """Return the sorted import lines for the names in `used`. `own` lists the first-party packages."""
-    entries = [entry for statement in imports for entry in _select_used(statement, {*used, "annotations"}, own)]
+    entries = [entry for statement in imports for entry in _select_used(statement, used, own)]
     entries.sort(key=lambda entry: (entry.section, bool(entry.names), _natural_key(entry.module)))
     sections = [
         [line for entry in section for line in entry.lines()]
@@ -59,8 +59,8 @@ def _select_used(
 
 def _classify_module(module: str, own: Collection[str]) -> int:
     package = module.split(".")[0]
-    if package in ("", "__future__"):
-        return FUTURE if package else RELATIVE
+    if not package:
+        return RELATIVE
     if package in own:
         return OWN
     return STANDARD if package in sys.stdlib_module_names else OTHERS

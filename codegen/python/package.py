@@ -58,7 +58,6 @@ def _render_init(protocol: Protocol, runtime: str) -> str:
 
 Generated from {source_name(protocol)} by Oneleader."""
 
-from __future__ import annotations
 from collections.abc import Mapping, Set
 from dataclasses import dataclass
 from typing import Any, Literal

@@ -2,8 +2,6 @@
 
 Generated from lease.elect by Oneleader."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

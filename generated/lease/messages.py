@@ -3,8 +3,6 @@
 Generated from lease.elect by Oneleader. Do not edit: change the spec and generate again.
 """
 
-from __future__ import annotations
-
 from typing import TypeAlias
 
 import msgspec

@@ -11,8 +11,6 @@ Each handler in the spec becomes a function that updates `now`, the working stat
 whether it handled the event. The runtime calls the entry points at the end of the module.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from oneleader.runtime.protocol.process import Everyone, Process

@@ -2,8 +2,6 @@
 
 Generated from production.elect by Oneleader."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -4,8 +4,6 @@
 Generated from raft.elect by Oneleader. Do not edit: change the spec and generate again.
 """
 
-from __future__ import annotations
-
 from typing import Literal, TypeAlias
 
 import msgspec

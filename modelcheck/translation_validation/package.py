@@ -157,7 +157,6 @@ class Election(BaseElection[Inputs, Outputs]):
             ):
                 return False
     imports = [
-        "__future__:annotations:",
         "typing:Any:",
         "dataclasses:dataclass:",
         *(f".:{name}:" for name in modules.values()),

@@ -55,7 +55,6 @@ def parse_module(text: str) -> Source:
     classes: dict[str, ast.ClassDef] = {}
     constants: dict[str, ast.expr] = {}
     imported: dict[str, str] = {}
-    annotated_as_text = False
 
     def named(name: str, node: ast.AST) -> str:
         if name in functions or name in classes or name in constants or name in imported:
@@ -81,9 +80,8 @@ def parse_module(text: str) -> Source:
             case ast.ClassDef(decorator_list=[]):
                 for part in _iter_class_expressions(node):
                     check_defined(part)
+                _check_field_annotations(node)
                 classes[named(node.name, node)] = node
-            case ast.ImportFrom(module="__future__", names=[ast.alias("annotations", None)], level=0):
-                annotated_as_text = True
             case ast.ImportFrom(module=str(module_name), level=level):
                 for alias in node.names:
                     imported[named(alias.asname or alias.name, node)] = (
@@ -99,8 +97,6 @@ def parse_module(text: str) -> Source:
                 constants[named(name, node)] = value
             case _:
                 raise UnsupportedSourceError(f"a {type(node).__name__} in a module", node)
-    if not annotated_as_text:
-        raise UnsupportedSourceError("annotations that are evaluated")
     source = Source(functions, classes, constants, imported)
     for function in (*functions.values(), *(m for c in classes.values() for m in c.body)):
         if isinstance(function, ast.FunctionDef):
@@ -121,6 +117,13 @@ def _iter_class_expressions(declared: ast.ClassDef) -> Iterator[ast.AST]:
     for node in declared.body:
         if isinstance(node, ast.AnnAssign | ast.Assign) and node.value is not None:
             yield node.value
+
+
+def _check_field_annotations(declared: ast.ClassDef) -> None:
+    """Refuse an annotation that could have an effect, because msgspec evaluates those of a class."""
+    for field in declared.body:
+        if isinstance(field, ast.AnnAssign) and any(isinstance(part, ast.Call) for part in ast.walk(field.annotation)):
+            raise UnsupportedSourceError("a call in an annotation", field)
 
 
 def _check_function(function: ast.FunctionDef, source: Source) -> None:

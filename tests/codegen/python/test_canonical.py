@@ -1,7 +1,5 @@
 """Emitted Python has the form that ruff gives it, though no ruff is needed to emit it."""
 
-from __future__ import annotations
-
 import random
 import re
 import subprocess
@@ -140,7 +138,6 @@ def test_line_wrapping_matches_ruff() -> None:
 def test_imports_are_pruned_and_sorted() -> None:
     text = """import sys
 from .b import two, Three, ONE, four
-from __future__ import annotations
 from mine.x10 import a10, a9
 from mine.x9 import PROCESS as NODE
 import msgspec
@@ -151,9 +148,7 @@ print(Three, ONE, two, a9, a10, NODE, msgspec, sys)
 """
     assert (
         format_module(text, ["mine"])
-        == """from __future__ import annotations
-
-import sys
+        == """import sys
 
 import msgspec
 

@@ -221,7 +221,7 @@ def test_no_process_type_takes_a_name_that_the_package_binds() -> None:
     texts = texts_of(protocol_of(of_names(kind="host")))
     tables = [symtable.symtable(texts[file], file, "exec") for file in ("__init__.py", "__main__.py")]
     bound = {symbol.get_name() for table in tables for symbol in table.get_symbols() if symbol.is_local()}
-    assert "annotations" in bound
+    assert "dataclass" in bound
     assert {name for name in bound if module_name(name) == name} == {"host", "__all__"}
 
 

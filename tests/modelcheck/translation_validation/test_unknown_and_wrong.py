@@ -58,7 +58,7 @@ UNKNOWN = {
     "a loop in a module": (STATE, f"for each in ():\n    pass\n\n\n{STATE}"),
     "a call in a module": (STATE, f"print(KINDS)\n\n\n{STATE}"),
     "everything imported": ("from .messages import (", "from .messages import *\nfrom .messages import ("),
-    "annotations that run": ("from __future__ import annotations\n", ""),
+    "an annotation that runs": ("    term: int = 0\n", "    term: print(KINDS) = 0\n"),
 }
 """What no emitted text has, in node.py of raft: what stands there, and what is put there."""
 
