@@ -3,10 +3,12 @@
 import ast
 from collections import Counter
 from collections.abc import Iterator
+from contextlib import suppress
 from enum import Enum
 from importlib import import_module
 from pathlib import Path
 from types import ModuleType, UnionType
+from typing import TypeAliasType
 
 import pytest
 
@@ -82,11 +84,19 @@ def modules() -> Iterator[tuple[str, Path]]:
                 yield f"oneleader.{name}".removesuffix(".__init__"), path
 
 
+def evaluate_alias(value: object) -> object:
+    """Return what a `type` statement names, unless only the type checker can evaluate it."""
+    with suppress(NameError, TypeError):
+        return value.__value__ if isinstance(value, TypeAliasType) else value
+    return None
+
+
 def sums() -> frozenset[type]:
     """Whatever is one of several: members of the unions that modules name, and enumerations."""
     found: set[type] = set()
     for name, _ in modules():
-        for value in vars(import_module(name)).values():
+        for named in vars(import_module(name)).values():
+            value = evaluate_alias(named)
             if isinstance(value, UnionType) and all(one.__module__.startswith("oneleader.") for one in value.__args__):
                 found.update(value.__args__)
             elif isinstance(value, type) and issubclass(value, Enum) and value.__module__.startswith("oneleader."):
