@@ -183,7 +183,8 @@ def list_gaps(
             yield Fact(f"for {result.claim.name} where it is only tested, all but a random sample of runs")
         if isinstance(result, BoundedResponseResult) and result.is_tested:
             short = f"rare runs that miss the deadline of {result.claim.name}"
-            yield Fact(f"{short}, because a spec without `timed` can only test it", short)
+            reason = "a spec without `timed` can only test it" if result.timing else "its search has too many states"
+            yield Fact(f"{short}, because {reason}", short)
     if skipped := [sizes for verdict in verdicts for sizes in _describe_skipped_models(verdict)]:
         short = f"{' and '.join(merge_sizes(skipped))} (not explored)"
         if is_cut_off:  # The table may call these sizes tested.

@@ -5,6 +5,7 @@ from dataclasses import replace
 from functools import partial
 
 from oneleader.modelcheck.analysis.reductions import PARTIAL_ORDER
+from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.budgets import SMALL_SIZE
 from oneleader.modelcheck.evidence.outcome import Status, raise_if_interrupted
 from oneleader.modelcheck.liveness.check import (
@@ -12,7 +13,6 @@ from oneleader.modelcheck.liveness.check import (
     check_liveness,
     has_deadline,
     is_plain_recovers,
-    is_timely_property,
 )
 from oneleader.modelcheck.liveness.results import LivenessResult, Reason, StaysResult
 from oneleader.modelcheck.liveness.searches.recovers import RecoveryProver, reject_lost_messages, try_proof
@@ -25,7 +25,7 @@ from oneleader.modelcheck.search.reuse import recall_or_prove
 from oneleader.modelcheck.search.safety.searcher import limit_memory
 from oneleader.modelcheck.search.schedule.evidence import LivenessCheck
 from oneleader.modelcheck.search.schedule.tasks import Task
-from oneleader.spec.protocol import Property
+from oneleader.spec.protocol import Property, PropertyKind
 
 OPTIONAL_TIME_SHARE = 0.5
 
@@ -35,7 +35,7 @@ def check_or_test(task: Task, claim: Property, options: Options) -> LivenessChec
 
     It also replaces one that takes half of the remaining time, so that a time limit does not change the answer.
     """
-    if task.is_required(claim) or not is_timely_property(claim) or has_deadline(claim):
+    if task.is_required(claim) or not _has_cheaper_test(task, claim):
         return check_property(task, claim, options)
     run = options.run.within(OPTIONAL_TIME_SHARE * options.run.seconds_left)
     limited = options.with_run(run).with_limits(max_graph_states=options.recovery_budget)
@@ -45,11 +45,27 @@ def check_or_test(task: Task, claim: Property, options: Options) -> LivenessChec
         return search
     if is_plain_recovers(claim):
         tested = _sample(task, claim, options, finds_needs=True)
+    elif has_deadline(claim):
+        tested = _test_deadline(task, claim, options)
     else:
         tested = _test_with_realistic_timing(task, claim, options)
     if tested is None or tested.stopped is not None:
         return check_property(task, claim, options)
     return LivenessCheck(task.model, replace(tested, stopped_later=None if stopped is Status.DEPTH else stopped))
+
+
+def _has_cheaper_test(task: Task, claim: Property) -> bool:
+    """Return whether a property has both a search and a test. Without clocks, a deadline has only the test."""
+    if claim.kind is PropertyKind.LEADS_TO:
+        return False
+    return not has_deadline(claim) or task.model.protocol.timing is not None
+
+
+def _test_deadline(task: Task, claim: Property, options: Options) -> LivenessResult | None:
+    from oneleader.modelcheck.liveness.timely.deadlines import find_missed_deadline  # It is slow to import.
+
+    result, _ = find_missed_deadline(task.model, claim, budgets.DEADLINE_STEPS, options.run.check)
+    return result if result.is_tested or result.is_violated else None
 
 
 def _test_with_realistic_timing(task: Task, claim: Property, options: Options) -> LivenessResult | None:

@@ -51,6 +51,18 @@ stays shines with a quorum within 20 ms: is_lit
 check small: 3 nodes
 check large: 4 nodes
 """
+TIMED_LAMPS = """protocol lamps
+process node:
+    is_lit: bool = false
+    timer warm_up: 100 ms
+on start: reset warm_up
+on timeout warm_up: is_lit := true
+timed: tick 100 ms
+network: loss
+recovers shines within 200 ms: is_lit
+check small: 3 nodes
+check large: 4 nodes
+"""
 
 
 @pytest.fixture(autouse=True)
@@ -168,8 +180,10 @@ def _large_graphs(request, monkeypatch):
         (LAMPS, {"checks": ["large"]}, {(4,): Mark.CHECKED}),
         (LAMPS, {"properties": ["shines"]}, {(3,): Mark.CHECKED, (4,): Mark.CHECKED}),
         (LAMPS.replace("3 nodes", "2 nodes"), {}, {(2,): Mark.CHECKED, (4,): Mark.CHECKED}),
+        (TIMED_LAMPS, {}, {(3,): Mark.CHECKED, (4,): Mark.TESTED}),
+        (TIMED_LAMPS, {"checks": ["large"]}, {(4,): Mark.CHECKED}),
     ],
-    ids=["plain", "selected check", "selected property", "smallest cluster"],
+    ids=["plain", "selected check", "selected property", "smallest cluster", "deadline", "selected deadline"],
 )
 def test_only_a_larger_cluster_may_be_tested(text, selection, expected):
     result, _ = check(text, **selection)
@@ -177,7 +191,13 @@ def test_only_a_larger_cluster_may_be_tested(text, selection, expected):
     assert ("-p shines" in result.to_text()) == (Mark.TESTED in expected.values())
 
 
+@pytest.mark.parametrize(("selection", "is_limited"), [({}, True), ({"checks": ["small", "large"]}, False)])
+def test_selected_checks_have_no_budget_for_liveness(selection, is_limited):
+    assert bool(checking.plan_checks(api.parse(LAMPS), **selection).options.recovery_budget) is is_limited
+
+
 @pytest.mark.usefixtures("_large_graphs", "reused_results")
-def test_selected_check_does_not_reuse_a_test():
-    assert check(LAMPS)[0].tested == ["shines"]
-    assert list_marks(check(LAMPS, checks=["large"])[0], "shines") == {(4,): Mark.CHECKED}
+@pytest.mark.parametrize("text", [LAMPS, TIMED_LAMPS], ids=["stays", "deadline"])
+def test_selected_check_does_not_reuse_a_test(text):
+    assert check(text)[0].tested == ["shines"]
+    assert list_marks(check(text, checks=["large"])[0], "shines") == {(4,): Mark.CHECKED}
