@@ -23,11 +23,12 @@ from oneleader.spec.parsing.tokens import (
     STATEMENT_WORDS,
     TYPE_WORDS,
 )
-from oneleader.spec.source import Source, TextDecodeError, decode_text, read_text
+from oneleader.spec.source import Source
 from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.explorer.saved_page import render_saved_page
 from oneleader.tools.explorer.schema import Run
 from oneleader.tools.explorer.settings import GIVEN, Settings, build_setup
+from oneleader.tools.explorer.spec_file import SpecFile
 from oneleader.tools.explorer.trace_files import LoadedRun, UnreadableTraceError, load_trace_files
 from oneleader.tools.explorer.verdict import check_spec
 
@@ -119,9 +120,7 @@ def _serve(request: ExploreOptions, settings: Settings, loaded: LoadedRun | None
     if request.browser:
         # opening some browsers blocks until they exit
         Thread(target=webbrowser.open, args=(address + access.ticket,), daemon=True).start()
-    app = create_application(
-        beginning, lambda text, before: _save_spec(file, text, before), lambda: read_text(file), port, access
-    )
+    app = create_application(beginning, SpecFile(file, write_spec) if is_user_spec else None, port, access)
     uvicorn.Server(uvicorn.Config(app, log_level="warning", access_log=False, timeout_graceful_shutdown=1)).run(
         sockets=[listener]
     )
@@ -137,13 +136,5 @@ def _listen(port: int | None) -> socket.socket:
     return socket.create_server((LOOPBACK, 0))
 
 
-def _save_spec(file: Path, text: str, before: str) -> str:
-    """Save the spec unless it has changed on disk. Return an error message, or an empty string on success."""
-    try:
-        content = file.read_bytes()
-        if decode_text(content, str(file)) != before:
-            return f"{file} has changed on disk, so it was not saved. Copy your edits and reload the page."
-        write_whole(file, encode_like(content, text))
-    except (OSError, TextDecodeError, UnicodeEncodeError) as error:
-        return f"{file} cannot be written: {getattr(error, 'strerror', None) or error}"
-    return ""
+def write_spec(file: Path, previous: bytes, text: str) -> None:
+    write_whole(file, encode_like(previous, text))

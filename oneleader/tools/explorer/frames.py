@@ -41,6 +41,7 @@ from oneleader.spec.lowering.clocks import list_unwritten_variables
 from oneleader.spec.protocol import LIVENESS_KINDS, ProcessKind, Property, PropertyKind, Protocol, Read
 from oneleader.spec.traversal import find_reads
 from oneleader.spec.types import EnumType, NatType
+from oneleader.tools.explorer.causes import select_causes
 from oneleader.tools.explorer.executed_lines import Lines, find_executed_lines, map_points_to_lines
 from oneleader.tools.explorer.schema import (
     Arrow,
@@ -56,6 +57,7 @@ from oneleader.tools.explorer.schema import (
 )
 
 AFTERMATH = "aftermath"
+CAUSE = Note(text="a cause of the violation", tone=Tone.FAILS.value)
 IN_WORDS = {
     PropertyKind.STEP: "evaluated on the last step",
     PropertyKind.REACHABLE: "must be true in some reachable state",
@@ -72,7 +74,13 @@ def convert_trace(trace: Trace, unjudged: frozenset[str] = frozenset(), *, recor
     if trace.violation is None or run.ending is None:
         return run
     key_steps = {step.number for step in list_key_steps(trace, describe_trace(trace), min_scenes=0)}
-    frames = [structs.replace(frame, is_key=True) if frame.number in key_steps else frame for frame in run.frames]
+    frames = list(run.frames)
+    # A mark on every step would say nothing.
+    if any(frame.number not in key_steps and frame.elapsed is UNSET for frame in frames[1:]):
+        frames = [structs.replace(frame, is_key=True) if frame.number in key_steps else frame for frame in frames]
+    causes = select_causes(trace, [frame.number for frame in frames if frame.fault])
+    for number in causes:
+        frames[number] = structs.replace(frames[number], notes=(*frames[number].notes, CAUSE))
     if (critical := trace.violation.critical_step) is not None:
         note = Note(text=NO_RECOVERY, tone=Tone.FAILS.value)
         frames[critical] = structs.replace(frames[critical], notes=(*frames[critical].notes, note))
@@ -80,7 +88,13 @@ def convert_trace(trace: Trace, unjudged: frozenset[str] = frozenset(), *, recor
         frames.append(_build_aftermath(frames[-1], trace.violation.lasting, run.ending.reasons))
     # A stall that an input ends is only a condition of the verdict.
     ending = structs.replace(run.ending, violation=not trace.violation.excuses)
-    return structs.replace(run, frames=tuple(frames), ending=ending)
+    reasons = (*(_describe_cause(frames[number]) for number in causes), *ending.reasons)
+    return structs.replace(run, frames=tuple(frames), ending=structs.replace(ending, reasons=reasons))
+
+
+def _describe_cause(frame: Frame) -> str:
+    changes = f" ({', '.join(frame.changes)})" if frame.changes else ""
+    return f"cause: in step {frame.number}, {frame.title}{changes}"
 
 
 def _build_aftermath(last: Frame, lasting: LastingFaults, reasons: tuple[str, ...]) -> Frame:

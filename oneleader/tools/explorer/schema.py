@@ -189,7 +189,8 @@ class SearchResult(Part, frozen=True, tag="found", tag_field="what"):
     sizes `within`, and the constants `run_given`. Otherwise `trace` is the run as a file, from which a link is made.
 
     A check also has the table of properties against sizes, the `details` of a violation without a run, and in
-    `narrowed` the settings by which it differs from plain `check`.
+    `narrowed` the settings by which it differs from plain `check`. If it has no run, `within` is the cluster in which
+    the page replays an earlier counterexample.
     """
 
     answer: str

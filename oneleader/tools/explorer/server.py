@@ -20,7 +20,7 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from oneleader.modelcheck.proof.trusted.certificate.phrases import describe_faults
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.formatting.format import format_source
-from oneleader.spec.source import Source
+from oneleader.spec.source import Source, read_text
 from oneleader.spec.typechecking.typecheck import check
 from oneleader.tools.explorer.access import Access, SecretMiddleware
 from oneleader.tools.explorer.frames import convert_trace
@@ -30,10 +30,11 @@ from oneleader.tools.explorer.schema import EnabledStep, Part, Problem, Rejectio
 from oneleader.tools.explorer.settings import (
     Settings,
     build_setup,
+    format_cluster,
     format_constants_field,
     format_default_fields,
-    format_sizes_field,
 )
+from oneleader.tools.explorer.spec_file import Edit, SpecFile
 from oneleader.tools.explorer.steps import Replayer, conclude_run, list_next_steps
 from oneleader.tools.explorer.tasks import convert_problem, convert_problems
 from oneleader.tools.explorer.trace_files import LoadedRun, load_trace_files
@@ -69,7 +70,7 @@ class Spec(Part, frozen=True):
     problems: tuple[Problem, ...]
     rows: tuple[str, ...] = ()
     within: str = ""
-    """The effective sizes and bounds, or an empty string if they are invalid."""
+    """The sizes and bounds of a new run, or an empty string if they are invalid."""
     given: str = ""
     """An example of the field for the constants, or an empty string if the spec has none."""
     own: Mapping[str, str] = msgspec.field(default_factory=dict)
@@ -124,23 +125,11 @@ class Completion(Part, frozen=True):
     detail: str
 
 
-class SaveRequest(Part, frozen=True):
-    text: str
-    before: str
-    """The content that the page expects the file to have."""
-
-
 type Question[Body] = Callable[[Body], object]
 
 
-def create_application(
-    beginning: InitialData, save: Callable[[str, str], str], saved: Callable[[], str], port: int, access: Access
-) -> Starlette:
-    """Create the application.
-
-    `save(text, before)` writes the spec if the file still contains `before`, and returns an error message or an empty
-    string. `saved()` returns the file's current content.
-    """
+def create_application(beginning: InitialData, file: SpecFile | None, port: int, access: Access) -> Starlette:
+    """Create the application. A built-in spec has no `file`, because it is never saved."""
     workers = Workers()
 
     @asynccontextmanager
@@ -158,9 +147,18 @@ def create_application(
         task = await request.body()
         return StreamingResponse(_stream_lines(workers, task), media_type="application/x-ndjson")
 
+    file_routes = (
+        []
+        if file is None
+        else [
+            Route("/saved", _make_endpoint(type(None), lambda _: file.read())),
+            Route("/file", _make_endpoint(Edit, file.save), methods=["POST"]),
+            Route("/merge", _make_endpoint(Edit, file.merge), methods=["POST"]),
+        ]
+    )
     routes = [
         Route("/", page),
-        Route("/begin", _make_endpoint(type(None), lambda _: _refresh(beginning, saved))),
+        Route("/begin", _make_endpoint(type(None), lambda _: _refresh(beginning, file))),
         Route("/spec", _make_endpoint(Settings, analyze_spec), methods=["POST"]),
         Route("/run", _make_endpoint(RunRequest, run_of), methods=["POST"]),
         Route("/steps", _make_endpoint(RunRequest, list_enabled_steps), methods=["POST"]),
@@ -170,21 +168,24 @@ def create_application(
         Route("/format", _make_endpoint(Settings, format_spec), methods=["POST"]),
         Route("/page", _make_endpoint(Run, render_saved_page), methods=["POST"]),
         Route("/open", _make_endpoint(OpenRequest, run_in_files), methods=["POST"]),
-        Route("/saved", _make_endpoint(type(None), lambda _: saved())),
-        Route("/file", _make_endpoint(SaveRequest, lambda asked: save(asked.text, asked.before)), methods=["POST"]),
+        *file_routes,
         Route("/work", work, methods=["POST"]),
         Mount("/", StaticFiles(directory=str(PAGE))),
     ]
-    middleware = [Middleware(SameOriginMiddleware, port=port), Middleware(SecretMiddleware, access=access, port=port)]
+    public_paths = {"/", *(f"/{asset.name}" for asset in PAGE.iterdir())}
+    middleware = [
+        Middleware(SameOriginMiddleware, port=port),
+        Middleware(SecretMiddleware, access=access, public_paths=public_paths),
+    ]
     return Starlette(routes=routes, middleware=middleware, lifespan=running)
 
 
-def _refresh(beginning: InitialData, saved: Callable[[], str]) -> InitialData:
+def _refresh(beginning: InitialData, file: SpecFile | None) -> InitialData:
     """Return the initial data with the spec as it is on disk now. A run of an earlier text is left out."""
-    if beginning.file is None:
+    if file is None:
         return beginning
     try:
-        text = saved()
+        text = read_text(file.path)
     except (OSError, ValueError) as error:
         problem = f"{beginning.file} cannot be read, so this is its text from the start of the explorer: {error}"
         return structs.replace(beginning, problem=problem)
@@ -225,7 +226,8 @@ def _make_endpoint[Body](asked: type[Body], answer: Question[Body]) -> Callable[
 class SameOriginMiddleware:
     """Middleware that rejects cross-origin requests and, against DNS rebinding, non-loopback host names.
 
-    It also disables caching, so that the browser never shows the page of an older version.
+    A link in another site may open the page, which is the same for everyone, but gets no handle on its window.
+    The middleware also disables caching, so that the browser never shows the page of an older version.
     """
 
     def __init__(self, app: ASGIApp, port: int) -> None:
@@ -242,7 +244,8 @@ class SameOriginMiddleware:
         if headers.get("host") not in self.hosts or (origin and origin.partition("://")[2] not in self.hosts):
             await Response("this server accepts requests only from its own page", 403)(scope, receive, send)
             return
-        if headers.get("sec-fetch-site", "same-origin") not in ("same-origin", "none"):
+        opens_page = (scope["method"], scope["path"], headers.get("sec-fetch-dest")) == ("GET", "/", "document")
+        if headers.get("sec-fetch-site", "same-origin") not in ("same-origin", "none") and not opens_page:
             await Response("this server accepts requests only from its own page", 403)(scope, receive, send)
             return
         if not length.isdecimal() or int(length) > MAX_REQUEST_BYTES:
@@ -255,6 +258,7 @@ class SameOriginMiddleware:
                     "content-security-policy": POLICY,
                     "cache-control": "no-store",
                     "referrer-policy": "no-referrer",
+                    "cross-origin-opener-policy": "same-origin",
                 }
                 own = [(name.encode(), value.encode()) for name, value in more.items()]
                 message = {**message, "headers": [*message.get("headers", ()), *own]}
@@ -280,8 +284,8 @@ def analyze_spec(settings: Settings) -> Spec:
         return Spec(sha256=source.sha256, problems=convert_problems(refused))
     defaults = build_setup(Settings(name=settings.name, text=settings.text)) if protocol.checks else None
     try:
-        setup = build_setup(settings)
-        within, given = format_sizes_field(setup.model), format_constants_field(setup.model)
+        setup = build_setup(structs.replace(settings, run_within="", run_given=""))
+        within, given = format_cluster(setup), format_constants_field(setup.model)
         selected_faults = setup.options.faults or ()
     except SpecError:
         within, selected_faults = "", ()  # the error is reported when a run is requested
@@ -295,7 +299,7 @@ def analyze_spec(settings: Settings) -> Spec:
         own=format_default_fields(protocol),
         properties=tuple((item.name, item.kind.value) for item in protocol.properties),
         fault_descriptions={
-            str(fault): describe_faults((fault,), timed=protocol.clocks is not None)
+            str(fault): describe_faults((fault,), timed=protocol.timed)
             for fault in (*protocol.faults, *selected_faults)
         },
     )

@@ -6,6 +6,8 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import lru_cache
 
+from msgspec import structs
+
 from oneleader.api.loading import parse
 from oneleader.given_values import GivenValuesError, choose_given_values, format_given
 from oneleader.modelcheck.search.models import build_model
@@ -110,6 +112,24 @@ def build_setup(settings: Settings) -> Setup:
     return Setup(protocol, tuple(warnings), model, asked, options, rows, narrowed)
 
 
+def list_checked_clusters(settings: Settings) -> Iterator[Setup]:
+    """Yield a setup for each size and its bounds that a check with these settings covers."""
+    setup = build_setup(settings)
+    for row in setup.narrowed or setup.rows:
+        yield build_setup(structs.replace(settings, run_within=row, run_given=""))
+
+
+def choose_cluster_after_fix(settings: Settings) -> str:
+    """Return the `run_within` that replaces that of a counterexample which is gone.
+
+    It is empty, for the cluster of a new run, unless the counterexample needs a larger one of the checks.
+    """
+    shown = build_setup(settings).model.sizes
+    if sum(shown) <= sum(build_setup(structs.replace(settings, run_within="")).model.sizes):
+        return ""
+    return next((format_cluster(setup) for setup in list_checked_clusters(settings) if setup.model.sizes == shown), "")
+
+
 def split_constants(text: str) -> dict[str, str]:
     entries = re.sub(r" ?([=,]) ?", r"\1", " ".join(text.split())).split()
     if not all("=" in entry for entry in entries):
@@ -146,6 +166,12 @@ def format_sizes_field(model: Model, faults: tuple[Fault, ...] = ()) -> str:
     founders = next((item.initial for item in members if len(item.initial) < model.size(kind_of(item.type))), None)
     row = Row((model.sizes,), bounds, channel, without=without, kept=kept, founders=founders)
     return _format_row(model.protocol, row)[0]
+
+
+def format_cluster(setup: Setup) -> str:
+    """Format the sizes and bounds of a setup's model, with the faults that its row excludes."""
+    faults = setup.protocol.faults if setup.options.faults is None else setup.options.faults
+    return format_sizes_field(setup.model, faults)
 
 
 def _format_row(protocol: Protocol, row: Row) -> list[str]:

@@ -1,7 +1,8 @@
 """The explorer's long-running tasks. Each runs in a worker process, so that it can be cancelled."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import replace
+from itertools import chain
 from typing import Literal, assert_never
 
 from oneleader.api.results import ignore
@@ -9,15 +10,22 @@ from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.native.compilation.build import QUICKLY_COMPILED
 from oneleader.modelcheck.render.state_graph import TooManyStatesError
-from oneleader.modelcheck.search.advice.goal import parse_goal, search_goal
+from oneleader.modelcheck.search.advice.goal import GoalSearch, parse_goal, search_goal
 from oneleader.modelcheck.search.advice.minimal_faults import find_minimal_faults, summarize_causes
-from oneleader.modelcheck.search.models import build_model, describe_sizes
+from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.safety.engines import EngineUnavailableError
 from oneleader.spec.analysis.founders import expand_founder_choices
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.tools.explorer.schema import Part, Problem, Progress, Rejection, SearchResult, WorkerMessage
-from oneleader.tools.explorer.settings import Settings, Setup, build_setup
+from oneleader.tools.explorer.settings import (
+    Settings,
+    Setup,
+    build_setup,
+    format_cluster,
+    format_constants_field,
+    list_checked_clusters,
+)
 from oneleader.tools.explorer.state_map import FOLDS, build_state_map
 from oneleader.tools.explorer.steps import Replayer
 from oneleader.tools.explorer.trace_files import present_trace
@@ -56,7 +64,7 @@ def run_task(task: Task, send: Callable[[Progress], None]) -> WorkerMessage:
             case "check":
                 return check_spec(task.settings, send)
             case "find":
-                return _find_goal(chosen, task, notify)
+                return _find_goal(task, notify)
             case "causes":
                 return SearchResult(
                     answer="causes",
@@ -102,26 +110,53 @@ def _use_all_cores(options: Options) -> Options:
     return replace(options, limits=Limits(threads=RUN.jobs, run=RUN))
 
 
-def _find_goal(chosen: Setup, task: Task, notify: ProgressCallback) -> SearchResult:
-    goal = parse_goal(chosen.protocol, task.goal, "goal", chosen.model.given)
-    faults = chosen.model.faults
-    options = replace(_use_all_cores(chosen.options), faults=faults, given=chosen.model.given)
+def _find_goal(task: Task, notify: ProgressCallback) -> SearchResult:
+    """Search the cluster that is shown, and then each one of the checks. A denial names all that were searched."""
+    exhausted: list[str] = []
+    undecided: list[str] = []
+    remarks: dict[str, None] = {}
+    for cluster, setup in _iter_clusters(task.settings):
+        search = _search_cluster(setup, task.goal, cluster, notify)
+        if (trace := search.trace) is not None:
+            steps = "1 step" if len(trace) == 1 else f"{len(trace)} steps"
+            run = f"the shortest run has {steps}" if search.is_shortest else f"a run has {steps}"
+            found = SearchResult(answer="there", headline=f"found for {cluster}: {run}")
+            return attach_run(found, present_trace(trace, task.settings))
+        if search.limit:
+            undecided.append(f"unknown for {cluster}: {search.limit}")
+        else:
+            exhausted.append(cluster)
+        if setup.model.given:
+            remarks["to try other constants, change the settings"] = None
+        if len(expand_founder_choices(setup.protocol, setup.check.rows[0], setup.model.sizes)) > 1:
+            remarks["only the first processes were tried as founders"] = None
+    denial = [f"there is no such state for {', nor for '.join(exhausted)}"] if exhausted else []
+    return SearchResult(
+        answer="unknown" if undecided else "nowhere", headline="; ".join((*undecided, *denial, *remarks))
+    )
+
+
+def _iter_clusters(settings: Settings) -> Iterator[tuple[str, Setup]]:
+    """Yield each distinct cluster with its description, beginning with the one that is shown."""
+    seen: set[str] = set()
+    for setup in chain([build_setup(settings)], list_checked_clusters(settings)):
+        cluster = ", ".join(filter(None, (format_cluster(setup), format_constants_field(setup.model))))
+        if cluster not in seen:
+            seen.add(cluster)
+            yield cluster, setup
+
+
+def _search_cluster(setup: Setup, expression: str, cluster: str, notify: ProgressCallback) -> GoalSearch:
+    def report(text: str) -> None:
+        notify(f"{cluster}: {text}")
+
+    goal = parse_goal(setup.protocol, expression, "goal", setup.model.given)
+    options = replace(_use_all_cores(setup.options), faults=setup.model.faults, given=setup.model.given)
     options = replace(options, choice=replace(options.choice, reduced_after=None))
-    # Search only the displayed size, because another size may have a shorter run.
-    row = replace(chosen.check.rows[0], sizes=(chosen.model.sizes,))
-    notify("compiling")
-    model = build_model(goal.extended, row, chosen.model.sizes, options)
-    search = search_goal(goal, model, options.with_run(replace(RUN, report=notify)), ignore)
-    if (trace := search.trace) is None:
-        reason = f"unknown: {search.limit}" if search.limit else "there is no such state within these bounds"
-        if model.given and not search.limit:
-            reason += f" for {describe_sizes(model)}; to try other constants, change the settings"
-        if len(expand_founder_choices(chosen.protocol, row, chosen.model.sizes)) > 1:
-            reason += "; only the first processes were tried as founders"
-        return SearchResult(answer="nowhere", headline=reason)
-    steps = "1 step" if len(trace) == 1 else f"{len(trace)} steps"
-    headline = f"found: the shortest run has {steps}" if search.is_shortest else f"found: a run of {steps}"
-    return attach_run(SearchResult(answer="there", headline=headline), present_trace(trace, task.settings))
+    row = replace(setup.check.rows[0], sizes=(setup.model.sizes,))
+    report("compiling")
+    model = build_model(goal.extended, row, setup.model.sizes, options)
+    return search_goal(goal, model, options.with_run(replace(RUN, report=report)), ignore)
 
 
 def _explain_causes(chosen: Setup, name: str, notify: ProgressCallback) -> str:

@@ -15,7 +15,7 @@ from oneleader.modelcheck.render.table_json import convert_table
 from oneleader.modelcheck.render.verdict_table import describe_size
 from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.tools.explorer.schema import Progress, SearchResult, SizeResult
-from oneleader.tools.explorer.settings import Settings, build_setup, split_constants
+from oneleader.tools.explorer.settings import Settings, build_setup, choose_cluster_after_fix, split_constants
 from oneleader.tools.explorer.trace_files import LoadedRun, present_trace
 
 
@@ -55,7 +55,7 @@ def check_spec(settings: Settings, send: Callable[[Progress], None]) -> SearchRe
         narrowed="; ".join(_list_overrides(settings, setup.narrowed)),
     )
     if result.counterexample is None or (violation := result.counterexample.trace.violation) is None:
-        return found
+        return structs.replace(found, within=choose_cluster_after_fix(settings))
     shown = present_trace(result.counterexample.trace, settings)
     return attach_run(structs.replace(found, property=violation.property), shown)
 

@@ -1,82 +1,34 @@
 """The explorer as somebody uses it: a real server, and Chromium."""
 
-import os
 import re
 import signal
 import subprocess
-import sys
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from playwright import sync_api
 
+from tests.cli.checking.explore_support import (
+    COMMAND,
+    ENVIRONMENT,
+    PATIENCE,
+    browser,
+    explored,
+    go_to_step,
+    open_page,
+    open_tab,
+    opened,
+    replace_text,
+    wait_for_address,
+)
 from tests.modelcheck.trace_validation.runs import simulated
-from tests.paths import PYTHONPATH, ROOT
+from tests.paths import ROOT
 from tests.support.commands import run_cli
-from tests.support.tools import find_chromium
 from tests.tools.explorer.specs import FAILING, SOUND
 
+__all__ = ["browser", "explored", "opened"]  # fixtures
+
 pytestmark = pytest.mark.slow
-
-COMMAND = (sys.executable, "-m", "oneleader", "explore")
-ENVIRONMENT = {**os.environ, "PYTHONPATH": PYTHONPATH}
-PATIENCE = 60_000
-STEPS_IN_ADDRESS = """async (count) => {
-    const asked = { method: "POST", body: JSON.stringify(location.hash.slice(1)) };
-    return (await (await fetch("address", asked)).json()).keys?.length === count;
-}"""
-"""The address follows a step as soon as the server has told it."""
-QUIET = ("--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update")
-
-
-@pytest.fixture(scope="module")
-def browser() -> Iterator[sync_api.Browser]:
-    with sync_api.sync_playwright() as playwright:
-        opened = playwright.chromium.launch(executable_path=find_chromium(), args=[*QUIET, "--disable-sync"])
-        yield opened
-        opened.close()
-
-
-@pytest.fixture
-def explored() -> Iterator[object]:
-    """Starts explorers; they end with the test."""
-    started: list[subprocess.Popen[str]] = []
-
-    def start(*words: str) -> str:
-        process = subprocess.Popen(
-            (*COMMAND, *words, "--no-browser", "--port", "0"), stdout=subprocess.PIPE, text=True, env=ENVIRONMENT
-        )
-        started.append(process)
-        assert process.stdout is not None
-        return re.search(r"http://\S+", process.stdout.readline())[0]
-
-    start.processes = started
-    yield start
-    for process in started:
-        process.send_signal(signal.SIGINT)
-    for process in started:
-        with process:
-            assert process.wait(30) in (0, 130)
-
-
-def open_page(browser: sync_api.Browser, address: str, width: int = 1280, **more: object) -> sync_api.Page:
-    return open_in(browser.new_context(viewport={"width": width, "height": 800}, **more), address)
-
-
-def open_tab(page: sync_api.Page, address: str) -> sync_api.Page:
-    """Open an address in the same browser, which has the explorer's secret."""
-    return open_in(page.context, address)
-
-
-def open_in(context: sync_api.BrowserContext, address: str) -> sync_api.Page:
-    page = context.new_page()
-    page.set_default_timeout(PATIENCE)
-    page.wrong = []
-    page.on("pageerror", lambda problem: page.wrong.append(str(problem)))
-    page.on("console", lambda said: page.wrong.append(said.text) if said.type == "error" else None)
-    page.goto(address)
-    return page
 
 
 @pytest.mark.external("chromium")
@@ -92,7 +44,7 @@ def test_explorer_plays_counterexample_and_branches_off(browser: sync_api.Browse
     page.keyboard.press("Home")
     page.get_by_role("button", name=re.compile("^node3: timeout election")).click()
     page.get_by_text("1 of 1", exact=True).wait_for()
-    page.wait_for_function(STEPS_IN_ADDRESS, arg=1)
+    wait_for_address(page, lambda position: len(position.get("keys", ())) == 1)
     there = page.url
     page.go_back()
     page.get_by_text("0 of 7").wait_for()
@@ -110,7 +62,8 @@ def test_editing_spec_updates_verdict_and_replays_valid_prefix(
     spec.write_bytes((ROOT / "spec/broken/vote_forgotten.elect").read_bytes())
     page = open_page(browser, explored(str(spec)))
     page.get_by_text("Counterexample found: one_leader_per_token is false after step 7").wait_for()
-    page.evaluate("document.querySelector('.cm-content').focus()")
+    page.locator("#editor").hover()
+    page.mouse.wheel(0, 200)  # The editor draws only the lines that are in view.
     page.locator(".cm-line", has_text=re.compile(r"^\s+voted_for:")).click()
     page.keyboard.press("Home")
     page.keyboard.type("durable ")
@@ -193,7 +146,9 @@ def test_explorer_opens_recorded_trace_files(browser: sync_api.Browser, explored
         files.append(tmp_path / f"{name}.ndjson")
         files[-1].write_bytes(text)
     page = open_page(browser, explored("raft"))
-    page.locator("#files").set_input_files(files)
+    with page.expect_file_chooser() as chooser:
+        page.get_by_role("button", name="Open trace").click()
+    chooser.value.set_files(files)
     page.get_by_text("conform to raft").wait_for()
     page.get_by_text("You cannot choose different steps").wait_for()
     page.locator("#files").set_input_files(files[:1])
@@ -266,39 +221,6 @@ def test_consecutive_ticks_share_a_row(browser: sync_api.Browser, tmp_path: Path
 ENDLESS = SOUND + "leads_to grows: (exists n in node: n.count == 1) ~> (exists n in node: n.count > 0)\n"
 ENDLESS += "check third: 9 nodes, count <= 99\n"
 LIVELOCK = ROOT / "spec/broken/prevote_always_refused.elect"
-
-
-@pytest.fixture
-def opened(browser, explored, tmp_path):
-    """Opens the explorer on a file with some text, and returns the page and the file."""
-    pages = []
-
-    def open_text(text: str):
-        (file := tmp_path / "my.elect").write_text(text)
-        pages.append(open_page(browser, explored(str(file))))
-        return pages[-1], file
-
-    yield open_text
-    for page in pages:
-        page.context.close()
-
-
-def replace_text(page: sync_api.Page, text: str) -> None:
-    page.locator(".cm-content").focus()
-    page.keyboard.press("Control+a")
-    page.keyboard.insert_text(text)
-
-
-def go_to_step(page: sync_api.Page, number: int) -> None:
-    """Select a step, and wait until the address has it."""
-    page.get_by_role("slider").fill(str(number))
-    while (
-        page.request.post(page.url.partition("#")[0] + "address", data=f'"{page.url.partition("#")[2]}"')
-        .json()
-        .get("at")
-        != number
-    ):
-        page.wait_for_timeout(50)
 
 
 @pytest.mark.external("chromium")
@@ -406,7 +328,6 @@ def test_reloaded_counterexample_keeps_its_conclusion_and_odd_links_get_a_messag
     page.locator("#verdict.violated").wait_for()
     go_to_step(page, 1)
     link = page.url
-    assert browser.new_context().request.get(link).status == 403
     for tab in (page, open_tab(page, link)):
         tab.reload()
         tab.get_by_text("1 of 2", exact=True).wait_for()

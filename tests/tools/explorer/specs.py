@@ -28,3 +28,28 @@ FAILING = {
     "vacuous": SOUND + "safety empty: count < 0 implies count == 7\n",
 }
 """Specs that `check` rejects, although the first size of their first check has no counterexample."""
+
+CANDIDATES = """protocol candidates
+
+process node:
+    role: follower | candidate = follower
+
+action stand:
+    role := candidate
+
+check quick: 3 nodes
+check small: 2 nodes
+"""
+FAILS_WITH_TWO = CANDIDATES + "safety few: size({n in node if true}) > 2 or role == follower\n"
+THREE_CANDIDATES = "size({n in node if n.role == candidate}) == 3"
+
+SPLIT_VOTE = (
+    "node1: timeout election",
+    "node2 receives request_vote(1) from node1",
+    "node2 crashes and restarts",
+    "node3: timeout election",
+    "node2 receives request_vote(1) from node3",
+    "node3 receives vote(1) from node2",
+    "node1 receives vote(1) from node2",
+)
+"""A shortest counterexample of `vote_forgotten`."""

@@ -5,11 +5,11 @@ from oneleader import api
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.typecheck import load
 from oneleader.tools.explorer.executed_lines import map_points_to_lines
-from oneleader.tools.explorer.frames import convert_for_report, convert_trace
+from oneleader.tools.explorer.frames import CAUSE, convert_for_report, convert_trace
 from oneleader.tools.explorer.settings import build_setup
-from oneleader.tools.explorer.steps import Replayer
+from oneleader.tools.explorer.steps import Replayer, conclude_run
 from tests.support.sweeps import sample_specs
-from tests.tools.explorer.specs import settings
+from tests.tools.explorer.specs import SPLIT_VOTE, settings
 
 pytestmark = pytest.mark.slow
 
@@ -67,3 +67,20 @@ def test_tick_has_the_title_of_all_consecutive_ticks() -> None:
     titles = [frame.elapsed for frame in convert_trace(trace).frames]
     assert titles == [UNSET, "1 s passes", "2 s pass (2 steps)", "3 s pass (3 steps)", UNSET]
     assert {frame.elapsed for frame in convert_for_report(trace).frames} == {UNSET}
+
+
+@pytest.mark.parametrize(
+    ("keys", "has_key_steps"),
+    [
+        (SPLIT_VOTE, False),
+        ((*SPLIT_VOTE[:6], "node2 crashes and restarts", SPLIT_VOTE[6]), True),
+        ((*SPLIT_VOTE, "node2 crashes and restarts"), False),  # The last step is always a key step.
+    ],
+    ids=["every step matters", "needless restart", "restart after the violation"],
+)
+def test_only_a_needed_fault_is_a_cause_and_key_steps_are_marked_only_among_others(keys, has_key_steps) -> None:
+    trace = conclude_run(Replayer(build_setup(settings("vote_forgotten")).model).replay(keys).trace)
+    run = convert_trace(trace)
+    assert (len(trace), [frame.number for frame in run.frames if CAUSE in frame.notes]) == (len(keys), [3])
+    assert any(frame.is_key is True for frame in run.frames) == has_key_steps
+    assert ["node2 crashes and restarts" in reason for reason in run.ending.reasons] == [True, False, False]

@@ -2,14 +2,18 @@
 
 import socket
 from collections.abc import Iterator
+from pathlib import Path
 from threading import Thread
 
 import httpx
 import pytest
 import uvicorn
 
+from oneleader.cli.checking.explore import write_spec
+from oneleader.modelcheck.proof.trusted.certificate.phrases import COVERED
 from oneleader.tools.explorer.access import Access
-from oneleader.tools.explorer.server import InitialData, create_application
+from oneleader.tools.explorer.server import PAGE, InitialData, analyze_spec, create_application
+from oneleader.tools.explorer.spec_file import SpecFile
 from tests.tools.explorer.specs import settings
 
 pytestmark = pytest.mark.slow
@@ -17,34 +21,38 @@ pytestmark = pytest.mark.slow
 ACCESS = Access()
 
 
-class Page(httpx.Client):
-    """Asks as the page does. What it had written is `written`."""
-
-    written: list[tuple[str, str]]
+Page = httpx.Client
+TEXT = settings("vote_forgotten").text
 
 
 @pytest.fixture(scope="module")
-def page() -> Iterator[Page]:
-    written: list[tuple[str, str]] = []
+def file(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return tmp_path_factory.mktemp("explorer") / "my.elect"
 
-    def save(text: str, before: str) -> str:
-        written.append((text, before))
-        return "no room" if text == "x" else ""
 
+@pytest.fixture(autouse=True)
+def restore_file(file: Path) -> None:
+    file.write_text(TEXT)
+
+
+@pytest.fixture(scope="module")
+def page(file: Path) -> Iterator[Page]:
+    """A client that asks as the page does."""
     with socket.create_server(("127.0.0.1", 0)) as listening:
         port = listening.getsockname()[1]
-        app = create_application(
-            InitialData(settings=settings("vote_forgotten"), language={}), save, lambda: "there", port, ACCESS
-        )
+        beginning = InitialData(settings=settings("vote_forgotten"), language={}, file=str(file))
+        app = create_application(beginning, SpecFile(file, write_spec), port, ACCESS)
         server = uvicorn.Server(uvicorn.Config(app, log_level="warning"))
         thread = Thread(target=server.run, kwargs={"sockets": [listening]})
         thread.start()
-        with Page(base_url=f"http://127.0.0.1:{port}", timeout=60) as client:
-            client.written = written
-            client.get("/", params={"secret": ACCESS.secret})
+        with Page(base_url=f"http://127.0.0.1:{port}", headers=present(ACCESS.secret), timeout=60) as client:
             yield client
         server.should_exit = True
         thread.join()
+
+
+def present(secret: str) -> dict[str, bytes]:
+    return {"authorization": f"Bearer {secret}".strip().encode()}
 
 
 def body(**more: object) -> dict[str, object]:
@@ -54,7 +62,7 @@ def body(**more: object) -> dict[str, object]:
 
 def test_server_serves_page_and_assets(page: Page) -> None:
     start = page.get("/")
-    assert start.status_code == 200 and "app.js" in start.text
+    assert start.status_code == 200 and "start.js" in start.text
     assert "script-src 'self'" in start.headers["content-security-policy"]
     for name in ("app.js", "style.css", "codemirror.js"):
         assert page.get(f"/{name}").status_code == 200
@@ -72,25 +80,45 @@ def test_server_serves_page_and_assets(page: Page) -> None:
         {"sec-fetch-site": "same-site"},
     ],
 )
-def test_cross_origin_requests_are_rejected(page: Page, headers: dict[str, str]) -> None:
-    for answer in (page.get("/begin", headers=headers), page.post("/file", headers=headers, json={})):
+def test_cross_origin_requests_are_rejected(page: Page, file: Path, headers: dict[str, str]) -> None:
+    headers = {**headers, "sec-fetch-dest": "document"}
+    edit = {"text": "new", "before": TEXT}
+    for answer in (page.get("/begin", headers=headers), page.post("/file", headers=headers, json=edit)):
         assert answer.status_code == 403
-    assert page.written == []
+    assert file.read_text() == TEXT
+
+
+@pytest.mark.parametrize(("destination", "status"), [("document", 200), ("iframe", 403), ("script", 403)])
+def test_another_site_can_only_link_to_the_page(page: Page, destination: str, status: int) -> None:
+    assert page.get("/", headers={"sec-fetch-site": "cross-site", "sec-fetch-dest": destination}).status_code == status
 
 
 @pytest.mark.parametrize("secret", [None, "", "0" * 32, "é"])
-def test_client_without_the_secret_gets_nothing(page: Page, secret: str | None) -> None:
-    cookie = {} if secret is None else {"cookie": f"oneleader-{page.base_url.port}={secret}".encode()}
-    with httpx.Client(base_url=page.base_url, headers=cookie, params={"secret": secret}) as other:
-        answers = [other.get(path) for path in ("/", "/app.js", "/begin", "/saved")]
-        answers += [other.post(path, json={"text": "new", "before": "old"}) for path in ("/file", "/work")]
-    assert {(answer.status_code, "set-cookie" in answer.headers) for answer in answers} == {(403, False)}
-    assert page.written == []
+def test_client_without_the_secret_gets_only_the_empty_page(page: Page, file: Path, secret: str | None) -> None:
+    with httpx.Client(base_url=page.base_url, headers={} if secret is None else present(secret)) as other:
+        answers = [other.get(path) for path in ("/secret", "/begin", "/saved")]
+        answers += [other.post(path, json={"text": "new", "before": TEXT}) for path in ("/file", "/merge", "/work")]
+        assert other.get("/").text == (PAGE / "index.html").read_text()
+    assert {answer.status_code for answer in answers} == {403}
+    assert file.read_text() == TEXT
 
 
-def test_address_for_the_browser_works_only_once(page: Page) -> None:
-    address = page.base_url.copy_with(params={"secret": ACCESS.ticket})
-    assert [httpx.get(address).status_code for _ in range(2)] == [200, 403]
+def test_secret_is_never_in_a_cookie_which_other_ports_would_receive(page: Page) -> None:
+    answers = [page.get(path, params={"secret": ACCESS.secret}) for path in ("/", "/secret", "/begin")]
+    assert {(answer.status_code, "set-cookie" in answer.headers) for answer in answers} == {(200, False)}
+
+
+def test_ticket_for_the_browser_is_exchanged_for_the_secret_only_once(page: Page) -> None:
+    refused, first, second = (
+        page.get(path, headers=present(ACCESS.ticket)) for path in ("/begin", "/secret", "/secret")
+    )
+    assert (refused.status_code, first.json(), second.status_code) == (403, ACCESS.secret, 403)
+
+
+@pytest.mark.parametrize(("name", "is_covered"), [("lease_without_fence", False), ("vote_forgotten", True)])
+def test_pause_is_already_modelled_only_without_time(name: str, is_covered: bool) -> None:
+    descriptions = analyze_spec(settings(name, faults="pause")).fault_descriptions
+    assert {COVERED in text for fault, text in descriptions.items() if "pause" in fault} == {is_covered}
 
 
 def test_server_returns_run_and_next_steps(page: Page) -> None:
@@ -118,9 +146,14 @@ def test_complete_endpoint_suggests_names(page: Page) -> None:
     assert "role" in {one["label"] for one in found}
 
 
-def test_file_endpoint_saves_spec_or_returns_error(page: Page) -> None:
-    assert page.post("/file", json={"text": "new", "before": "old"}).json() == ""
-    assert page.post("/file", json={"text": "x", "before": "old"}).json() == "no room"
+def test_save_is_refused_until_the_page_has_merged_the_change_on_disk(page: Page, file: Path) -> None:
+    file.write_text(changed := TEXT + "# theirs\n")
+    edit = {"text": "# mine\n" + TEXT, "before": TEXT}
+    assert page.post("/file", json=edit).json() == "conflict"
+    merged = page.post("/merge", json=edit).json()
+    assert (merged["conflicts"], page.get("/saved").json()) == ([], changed)
+    assert page.post("/file", json=merged).json() == "saved"
+    assert file.read_text() == "# mine\n" + changed
 
 
 def test_oversized_request_is_rejected(page: Page) -> None:

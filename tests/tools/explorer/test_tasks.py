@@ -1,3 +1,5 @@
+import re
+
 import pytest
 
 from oneleader.modelcheck.native.compilation.build import CompilerNotFoundError
@@ -6,7 +8,7 @@ from oneleader.tools.explorer.schema import Rejection, SearchResult, StateMap
 from oneleader.tools.explorer.settings import Settings, build_setup
 from oneleader.tools.explorer.steps import Replayer
 from oneleader.tools.explorer.tasks import Task, run_task
-from tests.tools.explorer.specs import settings
+from tests.tools.explorer.specs import CANDIDATES, THREE_CANDIDATES, settings
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("quickly_compiled")]
 
@@ -113,16 +115,16 @@ def test_failing_step_does_not_reach_goal() -> None:
     found = run_task(Task(kind="find", settings=own, goal="exists a in node: a.n > 5"), lambda _: None)
     assert isinstance(found, SearchResult) and (found.run, found.headline) == (
         None,
-        "there is no such state within these bounds",
+        "there is no such state for 1 node",
     )
     there = run_task(Task(kind="find", settings=own, goal="exists a in node: a.n == 1"), lambda _: None)
-    assert isinstance(there, SearchResult) and there.headline == "found: the shortest run has 1 step"
+    assert isinstance(there, SearchResult) and there.headline == "found for 1 node: the shortest run has 1 step"
 
 
 def test_unreachable_goal_names_the_constants_that_were_tried() -> None:
     own = Settings(name="p", text="protocol p\nprocess node:\n    given big: bool\ncheck c: 1 node\n")
     found = run_task(Task(kind="find", settings=own, goal="exists a in node: a.big"), lambda _: None)
-    assert isinstance(found, SearchResult) and found.run is None and "big false" in found.headline
+    assert isinstance(found, SearchResult) and found.run is None and "big=false" in found.headline
 
 
 def test_found_run_has_the_properties_and_all_variables_of_the_spec() -> None:
@@ -131,3 +133,25 @@ def test_found_run_has_the_properties_and_all_variables_of_the_spec() -> None:
     assert isinstance(found, SearchResult) and not found.run.ending.violation
     assert [(claim.name, claim.holds) for claim in found.run.frames[-1].claims] == [("small", True)]
     assert ("n", "0") in found.run.frames[0].state[0]
+
+
+def find(goal: str, **fields: str) -> SearchResult:
+    return run_task(
+        Task(kind="find", settings=Settings(name="p", text=CANDIDATES, **fields), goal=goal), lambda _: None
+    )
+
+
+@pytest.mark.parametrize(
+    ("goal", "size"),
+    [(THREE_CANDIDATES, 3), ("node3.role == candidate", 3), ("exists n in node: n.role == candidate", 2)],
+)
+def test_find_tries_the_shown_cluster_and_then_those_of_the_checks(goal, size) -> None:
+    found = find(goal, run_within="2 nodes")
+    assert len(found.run.processes) == size
+    assert build_setup(Settings(name="p", text=CANDIDATES, run_within=found.within)).model.sizes == (size,)
+
+
+def test_find_stays_within_the_users_sizes_and_names_each_cluster_once() -> None:
+    assert find(THREE_CANDIDATES, within="2 nodes").answer == "nowhere"
+    denial = find("exists n in node: n.role != n.role", run_within="2 nodes")
+    assert (denial.answer, re.findall(r"(\d) nodes", denial.headline)) == ("nowhere", ["2", "3"])

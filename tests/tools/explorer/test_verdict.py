@@ -6,11 +6,11 @@ from msgspec.structs import replace
 
 from oneleader import api
 from oneleader.modelcheck.render.table_json import convert_table
-from oneleader.tools.explorer.server import RunRequest, run_of
+from oneleader.tools.explorer.server import RunRequest, analyze_spec, run_of
 from oneleader.tools.explorer.settings import Settings
 from oneleader.tools.explorer.trace_files import load_trace_files
 from oneleader.tools.explorer.verdict import check_spec
-from tests.tools.explorer.specs import FAILING, SOUND, settings
+from tests.tools.explorer.specs import CANDIDATES, FAILING, SOUND, settings
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("default_walks")]
 
@@ -46,6 +46,22 @@ def test_keys_of_a_counterexample_give_its_conclusion_again(name):
     found = check(FAILING[name])
     shown = replace(Settings(name="my.elect", text=FAILING[name]), run_within=found.within)
     assert run_of(RunRequest(settings=shown, keys=found.keys)).run.ending == found.run.ending
+
+
+@pytest.mark.parametrize(
+    ("text", "shown", "then"),
+    [
+        (CANDIDATES, "2 nodes", ""),
+        (SOUND, "1 node, count <= 9", ""),
+        (SOUND, "2 nodes, count <= 9", "2 nodes, count <= 2"),
+        (SOUND, "4 nodes, count <= 2", ""),
+    ],
+    ids=["smaller", "other bounds", "larger", "not checked"],
+)
+def test_cluster_of_a_fixed_counterexample_gives_way_to_one_of_the_checks(text, shown, then):
+    assert check(text, run_within=shown).within == then
+    spec = analyze_spec(Settings(name="my.elect", text=text, run_within=shown))
+    assert spec.within == spec.rows[0]
 
 
 def test_livelock_ends_with_its_lasting_fault_and_can_be_opened_again():

@@ -1,11 +1,13 @@
-// The explorer's entry point. It holds the current spec and run, and handles changes to both.
+// The explorer. This module holds the current spec and run, and handles changes to both.
 import { claims, explanation } from "./claims.js";
+import { download } from "./download.js";
 import { editor } from "./editor.js";
-import { make } from "./elements.js";
+import { make, withCode } from "./elements.js";
+import { specFile } from "./file.js";
 import { map } from "./map.js";
 import { messages } from "./messages.js";
 import { player } from "./player.js";
-import { ask, job, why } from "./server.js";
+import { ask, begun, job, why } from "./server.js";
 import { menu, steps } from "./steps.js";
 import { drawTable, labelSizes } from "./table.js";
 import { world } from "./world.js";
@@ -15,17 +17,13 @@ const OVERRIDES = { within: "", network: "", faults: "", timed: "", given: "" };
 const STYLES = { "holds within bounds": "holds", violated: "violated", unknown: "unknown" };
 const element = (id) => document.getElementById(id);
 
-// The secret is in a cookie by now, and no link may carry it.
-history.replaceState(history.state, "", location.pathname + location.hash);
-
-const begun = await ask("begin");
 let settings = begun.settings;  // the current model settings, including the spec's text
 let keys = [];  // the keys of the run's steps; null if the run cannot be stepped through
 let trace = "";  // the run as a trace file, if it has no keys and is no recording
 let runBasis = "";  // the basis of the run, if it has no keys
 let own = false;  // whether the user has taken a step or opened a shared run
 let result = null;  // the result of the check of the current spec and settings, once it is known
-let offered = [], about = "", saved = begun.settings.text, spec = null;
+let offered = [], about = "", spec = null;
 
 // Everything that a verdict depends on.
 const basis = () => JSON.stringify([settings.text, ...Object.keys(OVERRIDES).map((name) => settings[name])]);
@@ -36,7 +34,7 @@ const tell = messages(element("told"));
 const button = (label, onclick) => make("button", { type: "button", onclick }, label);
 
 function verdict(text, state) {
-    element("verdict").replaceChildren(...[text].flat());
+    element("verdict").replaceChildren(...[text].flat().flatMap((part) => (typeof part === "string" ? withCode(part) : part)));
     element("verdict").className = state;
 }
 
@@ -44,7 +42,7 @@ function verdict(text, state) {
 function announce() {
     const ending = stage.run?.ending;
     const details = result && !result.run && result.details.length
-        ? [make("h2", {}, "Never reached"), make("ul", {}, ...result.details.map((line) => make("li", {}, line)))]
+        ? [make("h2", {}, "Never reached"), make("ul", {}, ...result.details.map((line) => make("li", {}, withCode(line))))]
         : [];
     element("why").replaceChildren(...details, ...explanation(ending));
     element("why").hidden = !element("why").hasChildNodes();
@@ -128,10 +126,12 @@ function display(found, at) {
     keys = found.keys;
     trace = found.trace ?? "";
     runBasis = basis();
-    tell("run");
+    for (const topic of ["run", "open", "cluster"]) tell(topic);
+    element("share").disabled = element("keep").disabled = false;
     stage.shown(found.run, at);
     if (spec) chosen.shown(spec, settings);
     announce();
+    survey();
 }
 
 // Take the steps with these keys, as far as they are enabled. Return the reason if there is no run at all.
@@ -151,6 +151,19 @@ function watch(found, at = 0) {
     display(found, at);
 }
 
+// Once a counterexample is gone, its size and bounds have no reason to stay. The user decides about a run of their own.
+async function leaveCluster(within) {
+    const cluster = within || spec.within;
+    if (keys === null || !settings.run_within || settings.run_within === cluster) return;
+    const move = async () => {
+        settings = { ...settings, run_within: within };
+        const refusal = await follow(keys, own ? stage.at : 0);
+        if (refusal) tell("run", refusal, true);
+    };
+    if (own) tell("cluster", `The run below has ${settings.run_within}.`, false, [button(`Replay it with ${cluster}`, move)]);
+    else await move();
+}
+
 // The spec ----------------------------------------------------------------------------------------------------------
 
 const text = editor(element("editor"), {
@@ -161,6 +174,9 @@ const text = editor(element("editor"), {
         const found = await ask("complete", { text: now, line, column });
         return Array.isArray(found) ? found : [];
     },
+});
+const file = specFile({
+    path: begun.file, copy: `${name()}.elect`, problem: begun.problem, editor: text, saveButton: element("write"), tell,
 });
 const chosen = world(element("settings"), element("assumed"), choose);
 
@@ -177,11 +193,14 @@ function widen() {
 let looks = 0, waiting = 0;
 let checkedBasis = null;  // the basis of the result, or of the check that is on its way
 
-// Drop the result, which is about another text or other settings.
+// Drop all results, which are about another text or other settings.
 function forget() {
     clearTimeout(waiting);
     looks++;
-    checking.stop();
+    for (const running of [checking, searching, mapping]) running.stop();
+    tell("search");
+    tell("cluster");
+    states.told("The states are drawn once the spec and the settings are valid.");
     result = checkedBasis = null;
     labelSizes(element("sizes"), []);
     drawTable(element("table"), []);
@@ -193,9 +212,8 @@ function forget() {
 function later() {
     forget();
     waiting = setTimeout(look, PAUSE);
-    tell("saved");
     tell("format");
-    element("write").disabled = Boolean(begun.file) && settings.text === saved;
+    file.edited();
 }
 
 async function look() {
@@ -207,7 +225,7 @@ async function look() {
     text.problems(found.problems ?? []);
     const errors = (found.problems ?? []).filter((one) => one.code.startsWith("E"));
     if (found.what === "refused" || errors.length) {
-        verdict(found.error || `${errors.length} error${errors.length > 1 ? "s" : ""} in the spec, line ${errors[0].line}: ${errors[0].message}`, "wrong");
+        verdict(found.error || `${errors.length} error${errors.length > 1 ? "s" : ""} in the spec, line ${errors[0].line}: ${why({ problems: [errors[0]] })}`, "wrong");
         return;
     }
     spec = found;
@@ -219,6 +237,7 @@ async function look() {
         own = false;
     }
     const isCurrent = keys === null || (stage.run && runBasis === basis());
+    if (isCurrent) survey();
     const refusal = isCurrent ? "" : await follow(keys, own ? stage.at : 0);
     if (question !== looks) return;
     if (refusal) verdict(refusal, "wrong");
@@ -226,43 +245,12 @@ async function look() {
 }
 
 async function formatted() {
+    const before = settings.text;
     const found = await ask("format", settings);
+    if (before !== settings.text) return;  // The reply would undo what has changed in the meantime.
     if (typeof found === "string") text.text = found;
     else tell("format", why(found), true);
 }
-
-async function save() {
-    const written = settings.text;
-    if (!begun.file) {  // a built-in spec, so the edits are saved as a copy
-        download(written, "text/plain", `${name()}.elect`);
-        return;
-    }
-    const problem = await ask("file", { text: written, before: saved });
-    tell("file", typeof problem === "string" ? problem : why(problem), true);
-    if (problem) return;
-    saved = written;
-    element("write").disabled = settings.text === saved;
-    if (settings.text === saved) tell("saved", `Saved ${begun.file}.`);
-}
-
-addEventListener("keydown", (event) => {
-    if (event.key.toLowerCase() !== "s" || !(event.ctrlKey || event.metaKey) || event.shiftKey || event.altKey) return;
-    event.preventDefault();
-    save();
-});
-
-addEventListener("beforeunload", (event) => {
-    if (settings.text !== saved) event.preventDefault();
-});
-
-// The user may edit the file in another editor, and use this page only to view it.
-addEventListener("focus", async () => {
-    if (!begun.file || settings.text !== saved) return;
-    const there = await ask("saved");
-    if (typeof there !== "string" || there === saved || settings.text !== saved) return;
-    saved = there;
-    text.text = there;
-});
 
 // Searches ----------------------------------------------------------------------------------------------------------
 
@@ -289,18 +277,16 @@ async function check() {
     const isShown = JSON.stringify([found.keys, found.trace]) === JSON.stringify([keys, trace]);
     if (found.run && !own) watch(found, isShown ? stage.at : 0);
     else announce();
+    if (!found.run) await leaveCluster(found.within);
 }
 
-// Return the result of a search, unless the spec or the settings have changed in the meantime.
+// Return the result of a search, or null if the user or a change to the spec or the settings has stopped it.
 async function search(task) {
-    const before = basis();
-    tell("search", "searching");
-    const found = await searching.run({ settings, ...task }, (progress) => tell("search", progress.text));
+    const activity = make("span", {}, "starting");
+    const stop = button("Stop searching", () => { searching.stop(); tell("search"); });
+    tell("search", "Searching: ", false, [activity, stop]);
+    const found = await searching.run({ settings, ...task }, (progress) => { activity.textContent = progress.text; });
     if (!found) return null;
-    if (before !== basis()) {
-        tell("search", "The spec or the settings have changed, so the result of the search was dropped.");
-        return null;
-    }
     tell("search", found.what === "refused" ? why(found) : found.headline, found.what === "refused");
     return found;
 }
@@ -355,12 +341,7 @@ function name() {
     return settings.name.replace(/.*[\\/]|\.elect$/g, "");
 }
 
-function download(content, type, file) {
-    const link = make("a", { href: URL.createObjectURL(new Blob([content], { type })), download: file });
-    link.click();
-    setTimeout(() => URL.revokeObjectURL(link.href), 10_000);
-}
-
+element("open").disabled = false;
 element("open").addEventListener("click", () => element("files").click());
 element("files").addEventListener("change", async () => {
     const files = await Promise.all([...element("files").files].map(async (file) => [file.name, await file.text()]));
@@ -382,8 +363,6 @@ function show(found) {
     if (found.settings) settings = { ...found.settings, within: found.settings.within || settings.within, text: settings.text };
     display(found, 0);
 }
-
-element("write").addEventListener("click", save);
 
 // Show the run and the settings in the page's address. Return whether it has any.
 async function visit() {
@@ -426,8 +405,5 @@ addEventListener("popstate", async () => {
 
 element("title").textContent = settings.name.replace(/.*[\\/]/, "");
 document.title = `${element("title").textContent} - Oneleader`;
-element("write").disabled = Boolean(begun.file);
-if (!begun.file) element("write").textContent = "Download spec";
-tell("file", begun.problem, true);
 if (!(await visit()) && begun.opened) show(begun.opened);
 await look();

@@ -1,5 +1,5 @@
 // The run as a sequence chart: one row per step, or per sequence of ticks, next to the lifelines.
-import { arrowed, draw, make } from "./elements.js";
+import { arrowed, draw, make, withCode } from "./elements.js";
 
 const HEAD = 15;  // the vertical offset of an arrow from the top of its row
 
@@ -38,7 +38,7 @@ function row(frame, before, names, at, width) {
             make("span", { class: frame.fault ? "title fault" : "title" }, frame.elapsed ?? frame.title,
                 frame.is_key ? make("span", { class: "key" }) : null),
             small ? make("span", { class: "small" }, small) : null,
-            ...frame.notes.map((note) => make("span", { class: `note ${note.tone}` }, note.text))),
+            ...frame.notes.map((note) => make("span", { class: `note ${note.tone}` }, withCode(note.text)))),
     ];
 }
 

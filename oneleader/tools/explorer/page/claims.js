@@ -1,5 +1,5 @@
 // The value of each property and its clauses in one frame.
-import { make } from "./elements.js";
+import { arrowed, make, withCode } from "./elements.js";
 
 const MARKS = { true: "✓", false: "✗", null: "·" };
 
@@ -10,7 +10,7 @@ function marked(claim) {
 }
 
 function clause(one, claim) {
-    const reasons = one.reasons.map((reason) => make("li", {}, reason));
+    const reasons = one.reasons.map((reason) => make("li", {}, withCode(reason)));
     if (one.text === claim.text) return reasons;
     return make("li", { class: String(one.holds) },
         make("code", {}, `${MARKS[one.holds]} ${one.text}`), reasons.length ? make("ul", {}, ...reasons) : null);
@@ -36,8 +36,8 @@ export function explanation(ending) {
     if (!ending?.reasons.length) return [];
     return [
         make("h2", {}, ending.violation ? "Why the run violates the property" : "Explanation"),
-        ending.text ? make("p", {}, make("code", {}, ending.text)) : "",
-        make("ul", {}, ...ending.reasons.map((reason) => make("li", {}, reason))),
+        ending.text ? make("p", {}, make("code", {}, withCode(ending.text))) : "",
+        make("ul", {}, ...ending.reasons.map((reason) => make("li", {}, withCode(arrowed(reason))))),
     ];
 }
 
@@ -54,7 +54,7 @@ export function claims(root) {
                         make("span", { class: "mark", "aria-hidden": "true" }, mark),
                         make("span", { class: "what" }, claim.name),
                         make("span", { class: "said" }, said)),
-                    make("p", {}, claim.text, claim.remark ? make("span", { class: "small" }, ` (${claim.remark})`) : null),
+                    make("p", {}, withCode(claim.text), claim.remark ? make("span", { class: "small" }, ` (${claim.remark})`) : null),
                     claim.clauses.length ? make("ul", {}, ...claim.clauses.map((one) => clause(one, claim)).flat()) : null);
                 details.addEventListener("click", (event) => {
                     if (event.target.closest("summary")) chosen.set(claim.name, !details.open);

@@ -41,32 +41,28 @@ function coloured(words) {
 }
 
 export function editor(root, { executed, text, words, changed, complete, format }) {
-    const view = new EditorView({
-        parent: root,
-        state: EditorState.create({
-            doc: text,
-            extensions: [
-                lineNumbers(), lintGutter(), history(), drawSelection(), highlightActiveLine(), bracketMatching(),
-                indentUnit.of("    "), coloured(words), syntaxHighlighting(classHighlighter), ranLines,
-                autocompletion({
-                    override: [async (context) => {
-                        const word = context.matchBefore(/[A-Za-z_][A-Za-z0-9_]*/);
-                        if (!word && !context.explicit) return null;
-                        const line = context.state.doc.lineAt(context.pos);
-                        const column = [...line.text.slice(0, context.pos - line.from)].length + 1;
-                        const found = await complete(context.state.doc.toString(), line.number, column);
-                        return { from: word ? word.from : context.pos, options: found, validFor: /^[A-Za-z0-9_]*$/ };
-                    }],
-                }),
-                keymap.of([
-                    { key: "Shift-Alt-f", preventDefault: true, run: () => { format(); return true; } },
-                    indentWithTab, ...completionKeymap, ...lintKeymap, ...searchKeymap, ...historyKeymap, ...defaultKeymap,
-                ]),
-                EditorView.contentAttributes.of({ "aria-label": "spec editor; press Escape and then Tab to leave it", spellcheck: "false" }),
-                EditorView.updateListener.of((update) => { if (update.docChanged) changed(update.state.doc.toString()); }),
-            ],
+    const extensions = [
+        lineNumbers(), lintGutter(), history(), drawSelection(), highlightActiveLine(), bracketMatching(),
+        indentUnit.of("    "), coloured(words), syntaxHighlighting(classHighlighter), ranLines,
+        EditorView.lineWrapping,
+        autocompletion({
+            override: [async (context) => {
+                const word = context.matchBefore(/[A-Za-z_][A-Za-z0-9_]*/);
+                if (!word && !context.explicit) return null;
+                const line = context.state.doc.lineAt(context.pos);
+                const column = [...line.text.slice(0, context.pos - line.from)].length + 1;
+                const found = await complete(context.state.doc.toString(), line.number, column);
+                return { from: word ? word.from : context.pos, options: found, validFor: /^[A-Za-z0-9_]*$/ };
+            }],
         }),
-    });
+        keymap.of([
+            { key: "Shift-Alt-f", preventDefault: true, run: () => { format(); return true; } },
+            indentWithTab, ...completionKeymap, ...lintKeymap, ...searchKeymap, ...historyKeymap, ...defaultKeymap,
+        ]),
+        EditorView.contentAttributes.of({ "aria-label": "spec editor; press Escape and then Tab to leave it", spellcheck: "false" }),
+        EditorView.updateListener.of((update) => { if (update.docChanged) changed(update.state.doc.toString()); }),
+    ];
+    const view = new EditorView({ parent: root, state: EditorState.create({ doc: text, extensions }) });
 
     view.scrollDOM.tabIndex = 0;  // lets the arrow keys scroll it
 
@@ -90,6 +86,15 @@ export function editor(root, { executed, text, words, changed, complete, format 
                 view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: next } });
             }
         },
+        // Start again from a text with another editor's changes. The history is dropped, so that no undo removes them.
+        load(next) {
+            const top = view.scrollDOM.scrollTop;
+            const selection = { anchor: Math.min(view.state.selection.main.head, next.length) };
+            view.setState(EditorState.create({ doc: next, selection, extensions }));
+            view.scrollDOM.scrollTop = top;
+            changed(next);
+        },
+        reveal,
         problems(all) {
             view.dispatch(setDiagnostics(view.state, all.map((one) => {
                 const from = place(one.line, one.column), to = place(one.end_line, one.end_column);

@@ -17,6 +17,11 @@ export function arrowed(text) {
     return text.replaceAll(" -> ", "\u00a0→ ");
 }
 
+// Turn the parts of a sentence that are in backticks into code elements.
+export function withCode(text) {
+    return text.split(/`([^`]+)`/).map((part, place) => (place % 2 ? make("code", {}, part) : part));
+}
+
 export function make(tag, attributes = {}, ...children) {
     return filled(document.createElement(tag), attributes, children);
 }

@@ -1,5 +1,5 @@
 // The state map: all states grouped into a few abstract states, with the run's path through them.
-import { draw, make } from "./elements.js";
+import { draw, make, withCode } from "./elements.js";
 
 const FOLDS = { role: "roles", number: "numbers", process: "process identity" };
 const WIDE = 190, HIGH = 26, LINE = 13, MARGIN = 16;
@@ -39,7 +39,7 @@ export function map(folds, root, wanted) {
     folds.replaceChildren("Group states by ", ...boxes);
     return {
         get folds() { return boxes.map((box) => box.firstChild).filter((input) => input.checked).map((input) => input.name).join(" "); },
-        told(text) { root.replaceChildren(make("p", { class: "small" }, text)); },
+        told(text) { root.replaceChildren(make("p", { class: "small" }, withCode(text))); },
         shown(found) {
             const said = `${found.states.toLocaleString("en")} states${found.symmetric ? " up to symmetry" : ""} in ${found.places.length} groups`;
             const box = make("div", { class: "wide", tabindex: 0, role: "group", "aria-label": "all states" }, drawn(found));

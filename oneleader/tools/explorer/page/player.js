@@ -1,6 +1,6 @@
 // The run player: the stage, the playback controls and the sequence chart.
 import { chart, isMerged } from "./chart.js";
-import { make } from "./elements.js";
+import { make, withCode } from "./elements.js";
 import { stage } from "./stage.js";
 import { stateTables } from "./state.js";
 
@@ -30,6 +30,12 @@ export function player(root, { moved = () => {}, pick = null, keys = root.ownerD
     root.replaceChildren(scene, aside, said, controls, rows);
     root.after(variables);  // The player has a fixed height, so the table gets a panel of its own.
     let run = null, at = 0, timer = 0, drawn = null, listed = null, picked = "";
+
+    function enable(isEnabled) {
+        for (const control of controls.querySelectorAll("button, input")) control.disabled = !isEnabled;
+    }
+    enable(false);
+    variables.hidden = true;
 
     // The frame of the previous or the next row. The slider still reaches every tick.
     function beside(direction) {
@@ -63,7 +69,8 @@ export function player(root, { moved = () => {}, pick = null, keys = root.ownerD
         if (frame.state) tables.replaceChildren(...stateTables(frame, run.frames[at - 1]));
         slider.value = at;
         where.textContent = `${frame.kind === "aftermath" ? "after " : ""}${frame.number} of ${run.frames[run.frames.length - 1].number}`;
-        said.textContent = [frame.elapsed ?? frame.title, ...(frame.kind === "aftermath" ? [] : frame.notes.map((note) => note.text))].join(": ");
+        const notes = frame.kind === "aftermath" ? [] : frame.notes.map((note) => note.text);
+        said.replaceChildren(...withCode([frame.elapsed ?? frame.title, ...notes].join(": ")));
         moved(frame, at);
     }
 
@@ -103,6 +110,7 @@ export function player(root, { moved = () => {}, pick = null, keys = root.ownerD
             pause();
             const same = run && run.processes.join() === next.processes.join();
             run = next;
+            enable(true);
             slider.max = run.frames.length - 1;
             if (!same) drawn = stage(scene, run.processes, pick);
             listed = chart(rows, run, go);

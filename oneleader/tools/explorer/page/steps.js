@@ -1,5 +1,5 @@
 // The enabled steps, grouped by subject, each with the changes that it would make.
-import { arrowed, make } from "./elements.js";
+import { arrowed, make, withCode } from "./elements.js";
 
 const HEADS = { messages: "Messages", processes: "Timers, actions and inputs", faults: "Faults", time: "Time" };
 const FIRST = 8;  // steps shown per group until the user expands it
@@ -12,7 +12,7 @@ function step(one, next, take) {
     },
     make("span", { class: "title" }, one.title),
     small ? make("span", { class: "small" }, small) : null,
-    ...one.notes.map((note) => make("span", { class: `note ${note.tone}` }, note.text)),
+    ...one.notes.map((note) => make("span", { class: `note ${note.tone}` }, withCode(note.text))),
     one.violates.length ? make("span", { class: "note fails" }, `violates ${one.violates.join(" and ")}`) : null,
     one.blocked ? make("span", { class: "small" }, one.blocked) : null));
 }

@@ -9,7 +9,7 @@ function kind(fault) {
 }
 
 function box(name, changed) {
-    return make("label", {}, make("input", { type: "checkbox", name, onchange: changed }), ` ${name}`);
+    return make("label", {}, make("input", { type: "checkbox", name, onchange: changed }), " ", make("span", {}, name));
 }
 
 // The boxes are updated in place, so that they keep the focus.
@@ -30,6 +30,7 @@ function same(words, others) {
 export function world(form, summary, changed) {
     const network = form.querySelector("#network"), faults = form.querySelector("#faults"), timed = form.querySelector("#timed");
     let within = "", descriptions = {};
+    let meanings = new Map();  // the faults for which a box stands, with their limits, also while it is not ticked
     let own = { network: "", faults: "", time: "" }, now = { within: "", network: "", faults: "", timed: "", given: "" };
 
     function ticked(fieldset) {
@@ -38,8 +39,7 @@ export function world(form, summary, changed) {
 
     function read() {
         const chosenNetwork = ticked(network).join(", ") || "reliable";
-        const known = parts(now.faults || own.faults);
-        const chosenFaults = ticked(faults).map((name) => known.find((fault) => kind(fault) === name) ?? name).join(", ") || "none";
+        const chosenFaults = ticked(faults).flatMap((name) => meanings.get(name) ?? name).join(", ") || "none";
         now = {
             within: form.within.value.trim(),
             given: form.given.value.trim(),
@@ -68,7 +68,12 @@ export function world(form, summary, changed) {
         get now() { return now; },
         // Show the spec's defaults and the user's overrides.
         shown(spec, chosen = now) {
+            const kept = own.faults === spec.own.faults ? meanings : [];
             own = spec.own;
+            meanings = new Map([...Map.groupBy(parts(own.faults), kind), ...kept, ...Map.groupBy(parts(chosen.faults), kind)]);
+            for (const input of faults.querySelectorAll("input")) {
+                input.nextElementSibling.textContent = meanings.get(input.name)?.join(", ") ?? input.name;
+            }
             within = chosen.run_within || spec.within;
             descriptions = spec.fault_descriptions;
             now = chosen;
@@ -82,6 +87,7 @@ export function world(form, summary, changed) {
             form.given.value = now.given;
             timed.hidden = !own.time;
             form.timed.value = now.timed || own.time;
+            summary.parentElement.hidden = false;
             tell();
         },
     };
