@@ -103,7 +103,11 @@ class SideSearch:
             self._worker = self._cleanup.enter_context(start_on_free_core(prove_election, run))
             if not (is_beside := self._worker is not None):
                 prove_election(self._receive, run)
-        prove_data_properties(attempts, self._receive, self.watch(run))
+        try:
+            prove_data_properties(attempts, self._receive, self.watch(run))
+        except OutOfTimeError:
+            if not self.is_decisive:  # `watch` also stops a search that has nothing left to prove.
+                raise
         while is_beside and self._collect():
             run.check()
             time.sleep(POLL_SECONDS)
