@@ -9,6 +9,7 @@ from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.jobs import start_on_free_core
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.base.store.earlier_runs import may_reuse
+from oneleader.modelcheck.base.words import join_words
 from oneleader.modelcheck.native.errors import NATIVE_ERRORS
 from oneleader.modelcheck.proof.invariants.common.clause_source import FIRST_SIZE
 from oneleader.modelcheck.proof.invariants.common.inferred_clauses import ProposedInvariant
@@ -49,7 +50,10 @@ DATA_CLAUSES = "clauses about data"
 
 
 def prove_data_properties(attempts: Attempts, emit: Callable[[Proof], None], run: RunContext) -> None:
-    """Pass a proof to `emit` whenever it covers another size, or one with its `open_step`. Raises like `run.check`."""
+    """Pass a proof to `emit` whenever it covers another size, or one that says what stands in the way.
+
+    Raises like `run.check`.
+    """
     assumptions = attempts.assumptions
     assumptions = assumptions if assumptions.network.is_growing_set else replace(assumptions, network=WEAKEST_NETWORK)
     try:
@@ -128,6 +132,8 @@ def _find_invariant(
                 run.report(f"{NAME} suggests that {violated} {cause}")
                 needs_all_messages = True
                 continue
+            if needs_all_messages and (names := facts.flow.messages_without_term):
+                emit(replace(make_blank_proof(attempts), search_limits=(_advise_adding_term(names),)))
             searches.append(search := DataSearch(learner))
             own = [claim.name for claim in facts.flow.claims]
             # The election comes first, so that its clauses have no accidental premises about the data.
@@ -144,6 +150,14 @@ def _find_invariant(
         emit(replace(make_blank_proof(attempts), open_step=step))
     run.check()
     return invariant
+
+
+def _advise_adding_term(messages: Sequence[str]) -> str:
+    return (
+        f"the property seems to depend on {join_words((f'`{name}`' for name in messages), 'or')}, and a proof is "
+        "rarely found for a message without a term; send the sender's term with it, and let the receiver adopt or "
+        "refuse a higher one"
+    )
 
 
 def _iter_variants(spec: Protocol) -> Iterator[Facts]:

@@ -66,6 +66,8 @@ class Findings:
         self.diagnosis: Diagnosis | None = None
         self.reduced: Proof | None = None
         self._open_step: OpenStep | None = None
+        self._limits: dict[str, None] = {}
+        """What the searches have reported as they went, including those on another core."""
 
     @property
     def observer(self) -> Observer:
@@ -100,6 +102,7 @@ class Findings:
             proof = replace(
                 self.proof, was_out_of_time=proof.was_out_of_time, search_limits=limits, is_searchable=is_searchable
             )
+        proof = replace(proof, search_limits=tuple(self._limits | dict.fromkeys(proof.search_limits)))
         proof = replace(proof, open_step=None if _count_results(proof) else self._open_step)
         reduced = max(proof.reduced, self.reduced, key=rank_reduced_proof)
         if proof.proved or reduced is None:
@@ -156,6 +159,7 @@ class Findings:
     def _add_proof(self, proof: Proof) -> None:
         assert proof.original == self._protocol  # The proof of a derived spec must be converted first.
         self._open_step = proof.open_step or self._open_step
+        self._limits |= dict.fromkeys(proof.search_limits)
         self.reduced = max(self.reduced, proof.reduced, key=rank_reduced_proof)
         proof = self.complete(replace(proof, reduced=None))
         if _count_results(proof) >= _count_results(self.proof) and any(size.answers for size in proof.sizes):

@@ -234,6 +234,7 @@ def describe_interim(proof: Proof, failure: ProofFailure | None, width: int = CO
     yield from format_section("Open", list_properties(is_proved=False), width)
     if proof.open_step is not None:
         yield from describe_open_step(proof.open_step, width)
+    yield from format_section("Problem", (f"{limit[0].upper()}{limit[1:]}." for limit in proof.search_limits), width)
     if any(proved.values()):
         yield from format_briefly("Assumptions", list_assumptions(proof, failure), width)
 

@@ -56,6 +56,12 @@ class DataFlow:
         return {name for _, name in find_reads(self.protocol, sends) - self.election}
 
     @cached_property
+    def messages_without_term(self) -> list[str]:
+        """The messages that have no field which is compared with a term, or copied from one."""
+        with_term = {owner for owner, field in self.terms if isinstance(field, int)}
+        return [message.name for message in self.protocol.messages if message.name not in with_term]
+
+    @cached_property
     def conditions(self) -> tuple[ir.Expression, ...]:
         """The properties, and the tests that guard the effects, with their definitions inlined."""
         quorums = [item.name for item in self.protocol.definitions if item.name.partition(":")[0] == QUORUM]

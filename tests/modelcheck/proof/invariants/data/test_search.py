@@ -1,6 +1,7 @@
 """The search for clauses about data proves a correct election unaided, and nothing about a broken one."""
 
 import json
+import re
 import shutil
 import threading
 from pathlib import Path
@@ -14,11 +15,13 @@ from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunCancelledError, RunContext
 from oneleader.modelcheck.proof import data_proofs, induction
 from oneleader.modelcheck.proof.data_proofs import prove_data_properties
+from oneleader.modelcheck.proof.explain.findings import Findings
 from oneleader.modelcheck.proof.explain.write_certificate import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.invariants.data.hypotheses import derive_needs
 from oneleader.modelcheck.proof.invariants.data.learner import Learner
 from oneleader.modelcheck.proof.invariants.data.messages import DataFlow
 from oneleader.modelcheck.proof.invariants.data.order import find_sorting
+from oneleader.modelcheck.proof.invariants.data.search import DataSearch, StuckError
 from oneleader.modelcheck.proof.search import own_clauses
 from oneleader.modelcheck.proof.search.attempts import Attempts, ProofOptions, make_setting
 from oneleader.modelcheck.proof.search.stored_invariants import save_invariant
@@ -36,6 +39,11 @@ ACKED = Path(__file__).with_name("acked.elect").read_text(encoding="utf-8")
 MATCHING = Path(__file__).with_name("matching.elect").read_text(encoding="utf-8")
 OWN = "nothing_is_lost"
 EDITS = [(" and position >= lsn", ""), ("if quorum(holders):", "if peer == self:")]
+ANNOUNCEMENTS = """
+message announce(position: nat)
+action publish: broadcast announce(safe)
+on announce(position) from sender: safe := max(safe, min(position, lsn))
+"""
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -63,6 +71,31 @@ def proofs():
 def test_each_size_is_proved_in_turn(proofs):
     assert [[size.proved for size in proof.sizes] for proof in proofs] == [[True, False], [True, True]]
     assert [OWN in proof.not_decided for proof in proofs] == [True, False]
+
+
+def test_proof_of_every_requested_size_outlasts_the_end_of_its_search(proofs, monkeypatch):
+    def finish_at_once(_attempts, emit, run):
+        emit(proofs[-1])
+        run.check()
+
+    monkeypatch.setattr(data_proofs, "prove_data_properties", finish_at_once)
+    options = ProofOptions((3, 4), proves_parts=False).start_clock()
+    assert induction.prove_about_data(api.parse(ACKED), options, RUN).proved
+
+
+@pytest.mark.parametrize(("edit", "is_named"), [(("", ""), True), (EDITS[1], False)], ids=["correct", "broken"])
+def test_message_without_a_term_is_named_if_it_is_the_obstacle(edit, is_named, monkeypatch):
+    def give_up(*_):
+        raise StuckError
+
+    monkeypatch.setattr(DataSearch, "prove", give_up)
+    monkeypatch.setattr(data_proofs, "_find_open_step", lambda *_: None)
+    protocol = api.parse((ACKED + ANNOUNCEMENTS).replace(*edit))
+    findings = Findings(protocol, ProofOptions((3,)), lambda _: None)
+    for proof in search(protocol, (3,))[0]:
+        findings.add(proof)
+    limits = findings.summarize().proof.search_limits
+    assert [re.findall("`(.+?)`", limit) for limit in limits] == ([["announce"]] if is_named else [])
 
 
 def test_saved_clauses_are_proved_again_with_derived_hypotheses(proofs):
