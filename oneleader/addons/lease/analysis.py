@@ -44,7 +44,7 @@ class Analysis:
         method: How the figures were obtained.
         split_brain_notes: What causes split brain, or how to prevent it.
         failover_note: Why failover may never finish.
-        needs_late_renewal: For client-go, whether split brain takes more than a plain partition.
+        needs_late_renewal: For client-go, whether an established leader that is only cut off stops in time.
         answered: The last question that is answered. The attributes for later ones have no meaning yet.
     """
 

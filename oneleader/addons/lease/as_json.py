@@ -60,7 +60,7 @@ class AnalysisPart(Part):
         bool | None,
         with_description(
             "For client-go with split brain: true if an established leader that is simply cut off stops in time, so "
-            "that split brain also takes a renewal or an acquisition that succeeds late."
+            "that split brain takes a new leader, or a renewal that succeeds late."
         ),
     ]
     long_enough: Annotated[

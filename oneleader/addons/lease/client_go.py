@@ -194,8 +194,8 @@ def _explain_split_brain(settings: Settings, worst: timing.WorstCase) -> Iterato
         yield "cause: an acquisition succeeds late (after a lost reply) and the new leader is then cut off"
         yield "an established leader that is cut off stops in time"
     elif worst.stop_after_partition < worst.lease:
-        yield "cause: the leader learns late that a renewal succeeded (one lost reply is enough), and is then cut off"
-        yield "a partition alone cannot cause this: if the last renewal was answered promptly, the leader stops in time"
+        yield "cause: the leader is cut off after a renewal that standbys miss, as it repeats the last timestamp"
+        yield "an established leader stops in time, unless it learns late of a renewal (one lost reply is enough)"
     else:
         yield "cause: a leader that is cut off can still be active when its lease expires"
         if settings.retry < SECOND:

@@ -378,3 +378,23 @@ def test_spring_is_flagged_as_another_library() -> None:
 def test_release_on_cancel() -> None:
     text = "leaderElectionReleaseOnCancel: true\nleaseDuration: 60s"
     assert find_values(text) == [{"duration": 60_000, "release_on_cancel": True}]
+
+
+def apply_in_script(manifest: str) -> str:
+    return f"export NAMESPACE=billing\nkubectl apply -f - << EOF\n{manifest}EOF\nkubectl get pods\n"
+
+
+def test_manifest_in_a_here_document_is_read_with_its_lines() -> None:
+    (alone,), (embedded,) = find(DEPLOYMENT), find(apply_in_script(DEPLOYMENT))
+    assert find_values(apply_in_script(DEPLOYMENT)) == [ALL]
+    assert [item.line for item in embedded.values.values()] == [item.line + 2 for item in alone.values.values()]
+
+
+def test_shell_variable_in_a_manifest_is_not_guessed() -> None:
+    (program,) = find(apply_in_script(DEPLOYMENT.replace("=60s", "=${LEASE}")))
+    assert program.problems
+
+
+def test_script_that_writes_other_yaml_is_not_taken_for_yaml() -> None:
+    script = "set -e\ncat > labels.yaml << EOF\nlabels:\n  team: a\nEOF\nmanager --leader-elect-lease-duration=60s\n"
+    assert find_values(script) == [{"duration": 60_000}]

@@ -20,7 +20,13 @@ from oneleader.addons.lease.config.limits import LOADER, TOO_DEEP, StructureErro
 from oneleader.addons.lease.config.names import MENTIONS_ELECTION, classify, is_config_option
 from oneleader.addons.lease.config.nodes import get_fields, get_items, get_node, get_text, list_fields
 from oneleader.addons.lease.config.plain_text import read_plain_text
-from oneleader.addons.lease.config.shell import CommandScanner, Word, find_inline_script, split_arguments
+from oneleader.addons.lease.config.shell import (
+    CommandScanner,
+    Word,
+    find_here_documents,
+    find_inline_script,
+    split_arguments,
+)
 from oneleader.addons.lease.config.variables import Environment
 from oneleader.spec.immutable import immutable
 
@@ -34,6 +40,7 @@ _COMMAND_KEYS = ("entrypoint", "command", "args")
 """In the order in which Compose and Kubernetes join them."""
 _LOOKS_LIKE_YAML = re.compile(r"(?m)\A\s*\{|^ *- |^ *[\w.-]+: *$")
 _LOOKS_LIKE_TEXT = re.compile(r"(?m)\A#!|^\[+[\w.-]+\]+$|^[\w.-]+ ?=")
+_MANIFEST = re.compile(r"(?m)^kind: ")
 _NAME = re.compile(r"[\w.-]+")
 _HELM_SOURCE = re.compile(r"(?m)^# Source: (\S+)")
 
@@ -135,6 +142,11 @@ class _Reader:
     def read_file(self, text: str, first_line: int, outer: _Position | None) -> None:
         """Read a whole file, or one that is embedded in a scalar at `outer`."""
         lines = text.split("\n")
+        for body in find_here_documents(lines):
+            manifest = "\n".join(lines[body])
+            if _MANIFEST.search(manifest):
+                self.read_file(manifest, first_line + body.start, outer)
+                lines[body] = [""] * (body.stop - body.start)
         separators = [index for index, line in enumerate(lines) if re.match(r"---(\s|$)", line)]
         for start, end in pairwise((0, *separators, len(lines))):
             document = "\n".join(lines[start:end])
@@ -435,7 +447,8 @@ def _parse_yaml(document: str, first_line: int) -> yaml.Node | None:
         root: yaml.Node | None = yaml.compose(document, LOADER)
     except yaml.YAMLError as error:
         is_yaml = _LOOKS_LIKE_YAML.search(document) and not _LOOKS_LIKE_TEXT.search(document)
-        if not is_yaml or not MENTIONS_ELECTION.search(document):
+        is_script = any(find_here_documents(document.split("\n")))
+        if not is_yaml or is_script or not MENTIONS_ELECTION.search(document):
             return None
         # Reading it line by line would mix the settings of different programs.
         mark, problem = getattr(error, "problem_mark", None), getattr(error, "problem", "unreadable character")

@@ -175,3 +175,19 @@ def find_inline_script(words: Sequence[Word]) -> int | None:
         else:
             in_options = _SHELL.fullmatch(word.text) is not None
     return None
+
+
+def find_here_documents(lines: Sequence[str]) -> list[slice]:
+    """Return the lines of each here-document whose delimiter is not indented, which rules out a script inside YAML."""
+    bodies = []
+    delimiter = None
+    start = 0
+    for index, line in enumerate(lines):
+        if delimiter is None:
+            if opening := _HERE_DOCUMENT.search(line.partition("#")[0]):
+                delimiter = opening[1]
+                start = index + 1
+        elif line.rstrip() == delimiter:
+            bodies.append(slice(start, index))
+            delimiter = None
+    return bodies
