@@ -30,11 +30,11 @@ COMMAND = "python -m bench.checker.answers"
 GOAL_SECONDS = 60.0
 ANSWERS = {
     "check": {
-        r"^\w+: holds within bounds for [^;(]*[3-9].*; the time was up": "three nodes decided",
-        r"^\w+: (.*; the time was up|unknown \(.*total time limit)": "unfinished",
+        r"^\w+: unknown.* was up;.* it holds within bounds for (?:[12](?:,| to| and) )*[3-9]": "three nodes decided",
+        r"^\w+: unknown.*(the time was up|total time limit)": "unfinished",
         r"^(?!oneleader:)\w+(?: \(.*\))?: holds.* tested": "partly tested",
-        r"^(?!oneleader:)\w+(?: \(.*\))?: (?:the properties )?hold": "holds",
-        r"^(?!oneleader:)\w+(?: \(.*\))?: (violated|vacuous)": r"\1",
+        r"^(?!oneleader:)\w+(?: \(.*\))?: holds": "holds",
+        r"^(?!oneleader:)\w+(?: \(.*\))?: violated": "violated",
     },
     "prove": {
         r"^\S+(?: \(.*\))?: violated": "violated",

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable
 from dataclasses import replace
+from typing import NamedTuple
 
 from oneleader.modelcheck.base.budgets import DEADLINE_STEPS
 from oneleader.modelcheck.base.run import RunContext
@@ -54,14 +55,24 @@ OUTAGES = replace(TIMELY_FINDINGS, steps=(Strategy("", _measure_outages),))
 """It leaves all results there, with the times that they have measured."""
 
 
-def find_paced_failure(model: Model, claim: Property, run: RunContext) -> str:
-    """Test one goal in a model with the user's pace, and name the property that fails. Raises like `run.check`.
+class PacedResult(NamedTuple):
+    """The property that a test has shown to fail, or else why it has not decided a deadline. Both may be empty."""
+
+    failing: str = ""
+    obstacle: str = ""
+
+
+def try_paced_goal(model: Model, claim: Property, run: RunContext) -> PacedResult:
+    """Test one goal in a model with the user's pace. Raises like `run.check`.
 
     Such a run does not refute the spec, so it is not stored.
     """
     if claim.within is not None:
-        return claim.name if find_missed_deadline(model, claim, DEADLINE_STEPS, run.check)[0].is_violated else ""
+        deadline = find_missed_deadline(model, claim, DEADLINE_STEPS, run.check)[0]
+        if deadline.is_violated:
+            return PacedResult(claim.name)
+        return PacedResult(obstacle="" if deadline.is_tested else deadline.describe())
     for result in find_stalls(model, [claim], DEADLINE_STEPS, run.check):
         if result.fails_strictly and not any(fault.kind in result.claim.without for fault in model.faults):
-            return result.claim.name
-    return ""
+            return PacedResult(result.claim.name)
+    return PacedResult()

@@ -45,6 +45,8 @@ from oneleader.modelcheck.search.verdict import (
 from oneleader.spec.analysis.constants import describe_assumptions
 from oneleader.spec.protocol import PropertyKind, Protocol
 
+STOPS_AT_VIOLATION = "everything else, because the search stops at the first violation"
+
 
 def list_assumptions(columns: Columns) -> Iterator[Fact]:
     """Yield the assumptions. A column that lacks one of the faults says so itself."""
@@ -118,7 +120,7 @@ def list_conditions(explorations: Sequence[Exploration]) -> Iterator[Fact]:
                 yield Fact(f"{short}. With realistic timing, the cluster can stay stuck otherwise.", short, about=name)
             elif need.is_certain:
                 risk = describe_risk(need, has_deadline=name in deadlines)
-                yield Fact(f"{short}. {risk.capitalize()}.", short, about=name)
+                yield Fact(f"{short}. {risk.capitalize()}.", f"{short}; {risk}", about=name)
             else:
                 yield Fact(short, about=name)
     yield from (Fact(f"{name} {phrase}", about=name) for name, phrase in list_other_stalls(explorations).items())
@@ -164,7 +166,7 @@ def list_gaps(
     yield from _list_open_properties(verdicts, columns)
     leader = verdicts[0].protocol.leader
     if leader and leader.confirmed_by and all(verdict.answer is not Answer.VIOLATED for verdict in verdicts):
-        short = "one leader at a time"
+        short = "one leader at a time (use `oneleader prove`)"
         yield Fact("one leader at a time, which `oneleader prove` decides for generated nodes", short)
     if not any(exploration.answer is Answer.VIOLATED for exploration in explorations):
         yield from list_untested(explorations)
@@ -227,8 +229,7 @@ def _list_open_properties(verdicts: Sequence[Verdict], columns: Columns) -> Iter
     protocol, explorations = verdicts[0].protocol, list_explorations(columns)
     violated = set(find_properties(explorations, Result.VIOLATED))
     if violated and set(find_properties(explorations, Result.UNDECIDED)) - violated:
-        reason = "the search stops at the first violation"
-        yield Fact(f"properties marked unknown: {reason}", f"the other properties, because {reason}")
+        yield Fact("properties marked unknown: the search stops at the first violation", STOPS_AT_VIOLATION)
     for names, omitting in group_by_omitted_properties(columns).items():
         short = f"{summarize_properties(protocol, names)} with {identify_columns(omitting, columns)}"
         yield Fact(f'properties marked "{NOT_CHECKED}": they were not checked in that column', short, beside_claims="")

@@ -1,12 +1,13 @@
 """List the claims of a `check` that has found no violation within its bounds."""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 
 from oneleader.modelcheck.base.words import join_words
-from oneleader.modelcheck.evidence.table import Mark, Table
+from oneleader.modelcheck.evidence.facts import Size
+from oneleader.modelcheck.evidence.table import Cell, Mark, Table
 from oneleader.modelcheck.liveness.results import BoundedResponseResult
-from oneleader.modelcheck.render.claims import OK, Claim, state_property, state_safety
+from oneleader.modelcheck.render.claims import Claim, state_property, state_safety
 from oneleader.modelcheck.render.columns import (
     LIVENESS,
     Columns,
@@ -30,9 +31,18 @@ PARTLY = "partly"
 
 
 def list_claims(
-    table: Table, columns: Columns, assumptions: Sequence[Fact], caveats: Sequence[Fact], *, is_cut_off: bool = False
+    table: Table,
+    columns: Columns,
+    assumptions: Sequence[Fact],
+    caveats: Sequence[Fact],
+    main: Collection[Size],
+    *,
+    is_cut_off: bool = False,
 ) -> Iterator[Claim]:
-    """Yield the claims, each with the facts about its properties. Only those with the same notes share a line."""
+    """Yield the claims, each with the facts about its properties. Only those with the same notes share a line.
+
+    The `main` sizes decide the mark of a claim, which names them if another size has weaker evidence.
+    """
     protocol, properties = table.protocol, collect_properties(columns)
     sanity = [name for name, result in properties.items() if result.kind == PropertyKind.REACHABLE.value]
     safety: dict[tuple[tuple[str, ...], str], list[str]] = {}
@@ -40,24 +50,30 @@ def list_claims(
     for name, result in properties.items():
         if name in sanity:
             continue
-        grade = table.grade(name) or Mark.UNKNOWN
-        mark, notes = OK if grade is Mark.CHECKED else grade.value, _list_omissions(name, columns)
-        if conditions := [fact.note for fact in caveats if fact.about == name]:
-            mark = CAVEAT if mark == OK else mark
-        if is_cut_off and grade in (Mark.UNKNOWN, Mark.TESTED):
+        cells = _select_deciding_cells(table, name, main)
+        grade = min((cell.mark for cell in cells), key=lambda mark: mark.rank, default=Mark.UNKNOWN)
+        mark, notes = grade.value, _list_omissions(name, columns)
+        if cells and grade is not table.grade(name):
+            notes.insert(0, f"for {join_words(merge_sizes(describe_size(protocol, cell.size) for cell in cells))}")
+        conditions = [fact.note for fact in caveats if fact.about == name]
+        if grade is Mark.UNKNOWN or (is_cut_off and grade is Mark.TESTED):
             # The property is open, so a condition must not say that it holds.
             conditions = [re.sub(r"^(holds|passes) ", "", text) for text in conditions]
-            checked = [describe_size(protocol, cell.size) for cell in table.get_row(name) if cell.mark is Mark.CHECKED]
-            if checked:
-                mark, notes = PARTLY, [f"checked for {join_words(merge_sizes(checked))}", *notes]
+            mark = PARTLY if any(cell.mark.rank >= Mark.CHECKED.rank for cell in cells) else mark
+        elif conditions and grade is Mark.CHECKED:
+            mark = CAVEAT
         notes += [*conditions, *filter(None, [describe_worst_time(name, columns)]), *_list_assumed(result, assumptions)]
         if classify(result) == LIVENESS:
-            liveness.append(Claim(state_property(protocol, name), tuple(notes), mark))
+            is_plain = mark == Mark.CHECKED.value and not notes
+            text = state_property(protocol, name)
+            if not is_plain and not text.startswith(name):  # The table and the last line refer to it by name.
+                notes[:1] = [": ".join((name, *notes[:1]))]
+            liveness.append(Claim(text, tuple(notes), mark))
         else:
             safety.setdefault((tuple(notes), mark), []).append(name)
     for (shared, mark), names in safety.items():
         texts = state_safety(protocol, names)
-        if mark not in (OK, Mark.PROVED.value) and FAILURE in names:
+        if mark not in (Mark.CHECKED.value, Mark.PROVED.value) and FAILURE in names:
             texts.append(state_property(protocol, FAILURE))
         yield from (Claim(text, shared, mark) for text in texts)
     yield from liveness
@@ -66,7 +82,13 @@ def list_claims(
     if reached and (is_of_interest or not find_added_properties(protocol.source.text).isdisjoint(sanity)):
         noun = "property" if len(sanity) == 1 else "properties"
         text = f"{len(reached)} of {len(sanity)} reachability {noun} satisfied"
-        yield Claim(text, mark=OK if len(reached) == len(sanity) else CAVEAT)
+        yield Claim(text, mark=Mark.CHECKED.value if len(reached) == len(sanity) else CAVEAT)
+
+
+def _select_deciding_cells(table: Table, name: str, main: Collection[Size]) -> list[Cell]:
+    """Return the cells that give a claim its mark. A violation counts with any size."""
+    row = table.get_row(name)
+    return [cell for cell in row if cell.size in main or cell.mark is Mark.VIOLATED] or row
 
 
 def _list_omissions(name: str, columns: Columns) -> list[str]:
@@ -75,7 +97,7 @@ def _list_omissions(name: str, columns: Columns) -> list[str]:
         for column, searches in columns.items()
         if all(entry.name != name for search in searches for entry in search.properties)
     ]
-    return [f"{identify_columns(omitting, columns)} not checked"] if omitting else []
+    return [f"not checked for {identify_columns(omitting, columns)}"] if omitting else []
 
 
 def _list_assumed(result: PropertyResult, assumptions: Sequence[Fact]) -> list[str]:

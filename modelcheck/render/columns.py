@@ -10,6 +10,7 @@ from oneleader.modelcheck.evidence.table import Mark
 from oneleader.modelcheck.search.facts import state_searches
 from oneleader.modelcheck.search.models import describe_bounds, describe_sizes
 from oneleader.modelcheck.search.verdict import STANDARD, Exploration, PropertyResult, Result, Verdict
+from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.immutable import immutable
@@ -128,6 +129,11 @@ def identify_columns(selected: Sequence[Column], columns: Columns) -> str:
     sizes = [column.sizes for column in selected]
     is_ambiguous = any(column.sizes in sizes for column in columns if column not in selected)
     return " and with ".join(describe_columns(selected) if is_ambiguous else merge_sizes(sizes))
+
+
+def describe_clusters(searches: Iterable[Exploration]) -> str:
+    """Name the sizes of some searches, to follow the word "for"."""
+    return " and for ".join(merge_sizes(describe_cluster(item.model.protocol, item.model.sizes) for item in searches))
 
 
 def merge_sizes(sizes: Iterable[str]) -> list[str]:

@@ -2,22 +2,13 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from oneleader.modelcheck.base.words import join_words
-from oneleader.modelcheck.evidence.facts import Size
-from oneleader.modelcheck.evidence.scopes import includes_size
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.render.columns import describe_sizes_without_given, merge_sizes
 from oneleader.modelcheck.render.conditions import describe_conditions
-from oneleader.modelcheck.search.answers import report_unstarted
 from oneleader.modelcheck.search.models import describe_bounds
 from oneleader.modelcheck.search.schedule.record import Record
-from oneleader.modelcheck.search.verdict import Exploration, Result, Verdict
-from oneleader.modelcheck.semantics.initial_states import describe_cluster
+from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.modelcheck.semantics.properties import list_checked_properties
-
-GRADES = (Answer.HOLDS.value, "only safety holds", "only tested", "not decided")
-TESTED, NOT_DECIDED = GRADES.index("only tested"), GRADES.index("not decided")
 
 
 def describe_walks(walked: Sequence[Model], searches: Sequence[Exploration]) -> list[str]:
@@ -51,63 +42,6 @@ def describe_interim(record: Record, walked: Sequence[Model]) -> Iterator[str]:
     yield from (f"  Unknown:  {scope}" for scope in _merge_scopes(unknown))
     yield from (f"  Tested:   {line}" for line in describe_walks(walked, passed))
     yield from (f"  Running:  {line}" for line in running or ["proof-only invariants" if missing else "coverage"])
-
-
-def describe_known_sizes(verdicts: Sequence[Verdict], walked: Sequence[Model], proved: Sequence[Size] = ()) -> str:
-    """Say what is known about each size of an unfinished check, or nothing if all of them are open and untested.
-
-    A size has the weakest result of its models. The best result comes first, and the others in the order of sizes.
-    """
-    grades: dict[str, int] = {}
-    tested = {model.sizes for model in walked}
-    searches = [search for verdict in verdicts for search in verdict.explorations]
-    unstarted = [report_unstarted(model) for verdict in verdicts for model in verdict.skipped_models]
-    for search in sorted((*searches, *unstarted), key=lambda search: search.model.sizes):
-        if not search.model.for_proofs:
-            is_safe = _has_safety(search) or any(includes_size(size, search.model.sizes) for size in proved)
-            evidence = [search.answer is Answer.HOLDS, is_safe, search.model.sizes in tested, True]
-            grades[_name_cluster(search)] = max(grades.get(_name_cluster(search), 0), evidence.index(True))
-    passed = [search for search in searches if grades.get(_name_cluster(search)) == 0]
-    omissions = _list_omissions(passed, [*searches, *unstarted])
-    conditions = "; ".join(filter(None, (describe_conditions(passed), *omissions)))
-    parts = []
-    best = min(grades.values(), default=NOT_DECIDED)
-    for grade in dict.fromkeys((best, *grades.values())):
-        sizes = merge_sizes(cluster for cluster, own in grades.items() if own == grade)
-        remark = f" ({conditions})" if conditions and not grade else ""
-        if grade == NOT_DECIDED and TESTED in grades.values():
-            remark = ", which the random walks left out"
-        parts.append(f"{GRADES[grade]} for {join_words(sizes)}{remark}")
-    return "" if best == NOT_DECIDED else "; ".join(parts)
-
-
-def _list_omissions(passed: Sequence[Exploration], searches: Sequence[Exploration]) -> Iterator[str]:
-    """Yield the properties that other sizes check, but that a size has passed without, as large ones do a `stays`."""
-    checked: dict[str, set[str]] = {}
-    for search in searches:
-        if not search.model.for_proofs:
-            for result in search.properties:
-                checked.setdefault(result.name, set()).add(_name_cluster(search))
-    ordered = sorted(passed, key=lambda search: search.model.sizes)
-    clusters = dict.fromkeys(_name_cluster(search) for search in ordered)
-    names_by_sizes: dict[str, list[str]] = {}
-    for name, own in checked.items():
-        if omitted := [cluster for cluster in clusters if cluster not in own]:
-            names_by_sizes.setdefault(join_words(merge_sizes(omitted)), []).append(name)
-    for sizes, names in names_by_sizes.items():
-        yield f"{join_words(names)}: not checked for {sizes}"
-
-
-def _has_safety(search: Exploration) -> bool:
-    """Return whether safety holds, and has not been withdrawn for lack of a search with longer links."""
-    names = {item.name for item in list_checked_properties(search.model) if item.is_violation}
-    return search.is_safe and all(
-        item.result is not Result.UNDECIDED for item in search.properties if item.name in names
-    )
-
-
-def _name_cluster(search: Exploration) -> str:
-    return describe_cluster(search.model.protocol, search.model.sizes)
 
 
 def _name_scope(model: Model) -> tuple[str, str]:

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.base.words import count, join_words
 from oneleader.modelcheck.liveness.results import Handover, TimelyResult
+from oneleader.modelcheck.render.labels import quote_description
 from oneleader.modelcheck.render.needless_elections import describe_needless_elections, describe_occasion
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.needless_elections import select_deposing, select_handovers, sum_needless_elections
@@ -17,6 +18,7 @@ from oneleader.modelcheck.semantics.initial_states import describe_cluster
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.step_text import describe_broken_links
 
+STUCK = "the cluster stays stuck in some runs"
 SAME_TIME = 0.9
 """The share of a measured time from which another one is not noticeably shorter."""
 LONG_WAIT = 1.25
@@ -48,9 +50,9 @@ def list_slower_goals(results: Sequence[TimelyResult]) -> list[OutageFigures]:
 def describe_outages(results: Sequence[TimelyResult]) -> Iterator[str]:
     for number, figures in enumerate((*select_figures(results), *list_slower_goals(results))):
         is_failover = figures.failovers and not number and figures.slowest.model.protocol.leader is not None
-        subject = "typically" if is_failover else f"{figures.claim.name} typically takes"
+        goal = quote_description(figures.slowest.model.protocol, figures.claim.name) or figures.claim.name
         failover = figures.node_failover if is_failover else None
-        yield f"{subject} {_describe_times(figures, failover)}"
+        yield _describe_times("typically" if is_failover else f"{goal} typically takes", figures, failover)
         if failover is not None and failover > LONG_WAIT * figures.typical:
             yield f"the election takes {format_time(figures.typical)}; a generated node then waits for the old lease"
         if not number and (lease := figures.lapsing_lease) is not None:
@@ -83,19 +85,19 @@ def _describe_handover(model: Model, handover: Handover) -> Iterator[str]:
     yield from (f"- {line}" for line in handover.example)
 
 
-def _describe_times(figures: OutageFigures, failover: int | None = None) -> str:
+def _describe_times(subject: str, figures: OutageFigures, failover: int | None = None) -> str:
     pace = figures.slowest.model.pace
     tested = f"tested with round trips of {pace.describe_round_trip()}" if pace.delays else "tested"
     longest = figures.times.longest if failover is None else max(figures.times.longest, *figures.node_failovers)
     timer = f", waiting for the timer `{figures.timer}`" if figures.timer else ""
-    evidence = f"{tested}; runs that stay stuck are not counted" if figures.omits_stalls else tested
-    return f"{format_time(failover or figures.typical)}; longest recovery {format_time(longest)}{timer} ({evidence})"
+    text = f"{subject} {format_time(failover or figures.typical)}; longest recovery {format_time(longest)}{timer}"
+    return f"{STUCK}; in the others, {text} ({tested})" if figures.omits_stalls else f"{text} ({tested})"
 
 
 def list_noteworthy(results: Sequence[TimelyResult]) -> dict[str, str]:
     """Return the paragraphs that should not wait for the end of a slow check, each under a topic that stays."""
     slow = (figures for figures in summarize_outages(results) if figures.is_slow)
-    lines = {item.claim.name: f"{item.claim.name} typically takes {_describe_times(item)}" for item in slow}
+    lines = {item.claim.name: _describe_times(f"{item.claim.name} typically takes", item) for item in slow}
     deposing = select_deposing(sum_needless_elections(results))
     lines |= {describe_occasion(item.count): "\n".join(describe_needless_elections(item)) for item in deposing}
     handovers = ((model, handover) for model, handover in select_handovers(results) if handover.is_slow)

@@ -21,6 +21,7 @@ from oneleader.modelcheck.proof.trusted.certificate.phrases import (
 )
 from oneleader.modelcheck.render.conditions import describe_conditions, describe_idle_inputs, describe_risk, qualify
 from oneleader.modelcheck.render.labels import quote_description
+from oneleader.modelcheck.search.advice.vacuity import list_unmet_responses
 from oneleader.modelcheck.search.models import describe_bounds, describe_sizes
 from oneleader.modelcheck.search.verdict import STANDARD, Exploration, PropertyResult, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
@@ -327,8 +328,10 @@ def describe_coverage_gaps(verdict: Verdict) -> Iterator[str]:
         yield f"line {line} was not reached by any random walk: {label}"
     for label, line in coverage.missing:
         yield f"line {line} never runs: {label}{needed.get((label, line), '')}"
+    responses = list_unmet_responses(verdict)
     for name in coverage.unwitnessed:
-        yield f"{name} is never reached{needed.get((name, 0), '')}"
+        gap = f"the left side of {name} is never true" if name in responses else f"{name} is never reached"
+        yield gap + needed.get((name, 0), "")
 
 
 def _format_properties(verdict: Verdict) -> Iterator[str]:

@@ -1,16 +1,18 @@
-"""Show the table of properties against sizes, as text and as JSON."""
+"""Show the table of properties against sizes, which is the same for every command."""
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator, Sequence
 from itertools import groupby
 
 from oneleader.modelcheck.base.words import format_table
 from oneleader.modelcheck.evidence.facts import Size
-from oneleader.modelcheck.evidence.table import Mark, Table
+from oneleader.modelcheck.evidence.table import Table
 from oneleader.modelcheck.render.columns import merge_sizes
-from oneleader.modelcheck.render.labels import name_property, summarize_properties
+from oneleader.modelcheck.render.labels import summarize_properties
+from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.protocol import PropertyKind, Protocol
 
 NOT_CHECKED = "not checked"
+SMALLEST_DEPLOYED = 3
 
 
 def describe_size(protocol: Protocol, size: Size) -> str:
@@ -33,37 +35,44 @@ def list_claim_rows(table: Table) -> list[str]:
     return [name for name in table.names if table.get_row(name) and name not in sanity]
 
 
-def format_differences(table: Table, width: int, *, is_compact: bool = False) -> Iterator[str]:
-    """Yield the table if the mark of some property depends on the size. Properties with the same marks share a line.
+def select_main_sizes(table: Table) -> list[Size]:
+    """Return the sizes that people deploy. Smaller clusters are checked only for their corner cases."""
+    main = [size for size in table.sizes if len(size) > 1 or size[0] is None or size[0] >= SMALLEST_DEPLOYED]
+    return main if any(None not in size for size in main) else table.sizes
 
-    If it `is_compact`, adjacent sizes with the same marks share a column, and each label names only one thing.
-    """
+
+def format_differences(table: Table, width: int, main: Collection[Size] = ()) -> Iterator[str]:
+    """Yield the table if the mark of some property depends on the size. Properties with the same marks share a line."""
     names = list_claim_rows(table)
     if all(len({cell.mark for cell in table.get_row(name)}) == 1 for name in names):
         return
-    groups: dict[tuple[Mark | None, ...], list[str]] = {}
+    sizes = sorted(table.sizes, key=lambda size: size not in main)
+    groups: dict[tuple[str, ...], list[str]] = {}
     for name in names:
-        cells = (table.get_cell(name, size) for size in table.sizes)
-        groups.setdefault(tuple(cell.mark if cell else None for cell in cells), []).append(name)
-    labels = [
-        name_property(own[0]) if len(own) == 1 else summarize_properties(table.protocol, own, max_named=1)
-        for own in groups.values()
+        cells = (table.get_cell(name, size) for size in sizes)
+        groups.setdefault(tuple(cell.mark.value if cell else NOT_CHECKED for cell in cells), []).append(name)
+    rows = [(label, marks) for marks, own in groups.items() for label in _label_rows(table.protocol, own)]
+    yield from format_marks(table.protocol, sizes, rows, width)
+
+
+def _label_rows(protocol: Protocol, names: Sequence[str]) -> list[str]:
+    """Name or count some properties. As in the claims, the absence of runtime errors appears only if it is alone."""
+    shown = [name for name in names if name != FAILURE] or names
+    return summarize_properties(protocol, shown, max_named=1).split(", ")
+
+
+def format_marks(
+    protocol: Protocol, sizes: Sequence[Size], rows: Sequence[tuple[str, Sequence[str]]], width: int
+) -> Iterator[str]:
+    """Format rows with a mark for each size. Adjacent sizes with the same marks share a column."""
+    alike = groupby(enumerate(sizes), lambda item: (None in item[1], [marks[item[0]] for _, marks in rows]))
+    columns = [
+        # A heading has one line for each process type, even if it lists sizes, as in `3, 5 and 7 nodes`.
+        [*head.split(", ", len(protocol.kinds) - 1), *marks]
+        for (_, marks), own in alike
+        for head in merge_sizes(_name_column(protocol, size) for _, size in own)
     ]
-    rows = [
-        (part, [NOT_CHECKED if mark is None else mark.value for mark in marks])
-        for label, marks in zip(labels, groups, strict=True)
-        for part in (label.split(", ") if is_compact else [label])
-    ]
-    sizes = [
-        (describe_size(table.protocol, size).replace("any number of", "any"), [words[index] for _, words in rows])
-        for index, size in enumerate(table.sizes)
-    ]
-    if is_compact:
-        alike = groupby(sizes, lambda column: column[1])
-        sizes = [(head, words) for words, own in alike for head in merge_sizes(size for size, _ in own)]
-    # A heading has one line for each process type, even if it lists sizes, as in `3, 5 and 7 nodes`.
-    columns = [[*head.split(", ", len(table.protocol.kinds) - 1), *words] for head, words in sizes]
-    first = [*[""] * len(table.protocol.kinds), *(f"  {label}" for label, _ in rows)]
+    first = [*[""] * len(protocol.kinds), *(f"  {label}" for label, _ in rows)]
     parts = [[first]]
     for column in columns:
         if len(parts[-1]) > 1 and max(map(len, format_table(list(zip(*parts[-1], column, strict=True))))) > width:
@@ -71,3 +80,7 @@ def format_differences(table: Table, width: int, *, is_compact: bool = False) ->
         parts[-1].append(column)
     for part in parts:
         yield from format_table(list(zip(*part, strict=True)))
+
+
+def _name_column(protocol: Protocol, size: Size) -> str:
+    return "any number" if size == (None,) else describe_size(protocol, size).replace("any number of", "any")

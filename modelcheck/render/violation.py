@@ -2,6 +2,7 @@
 
 import re
 
+from oneleader.modelcheck.base.words import count
 from oneleader.modelcheck.semantics.properties import FAILURE
 
 SAFETY_REASON = re.compile(r"(?P<sizes>[^:]+): (?P<name>\w+): violated(?P<steps> after \d+ steps?)?(?P<remark>; .*)?")
@@ -24,3 +25,11 @@ def format_violation(reason: str) -> str:
         return f"{match['name']} fails with {match['sizes']}: {subject}{match['explanation']}"
     event = "a runtime error occurs" if match["name"] == FAILURE else f"{match['name']} fails"
     return f"{event}{match['steps'] or ''} with {match['sizes']}{match['remark'] or ''}"
+
+
+def recount_steps(reason: str, length: int | None) -> str:
+    """Return the reason for a safety violation with the length of another run, or without any."""
+    if (match := SAFETY_REASON.fullmatch(reason)) is None:
+        return reason
+    steps = "" if length is None else f" after {count(length, 'step')}"
+    return f"{match['sizes']}: {match['name']}: violated{steps}"

@@ -132,7 +132,7 @@ def add_liveness_answers(
             return Answer.UNKNOWN, f"{result.claim.name}: {STOPPED[result.stopped]}; {note}"
         if result.stopped is not None:
             return Answer.UNKNOWN, f"{result.claim.name}: {describe_stop(result.stopped, run)}"
-        if result.holds is None and not result.is_tested:
+        if result.holds is None and not result.is_tested and not result.is_untried:
             limit = "" if result.stopped_later is None else f"; with higher bounds, {STOPPED[result.stopped_later]}"
             return Answer.UNKNOWN, f"{result.claim.name}: {result.describe()}{_format_bounds(result.bounds)}{limit}"
     return answer, reason + describe_tested(result.claim.name for result in liveness if result.is_tested)

@@ -109,7 +109,10 @@ def _state_results(search: Exploration, why: str, witnessed: set[str], *, is_req
             continue
         if entry.result is Result.UNDECIDED:
             reason = f"{describe_sizes(model)}: {why}"
-            yield Open(entry.name, scope, Method.SEARCH, reason, is_optional=model.for_proofs or not is_required)
+            if untried := [item for item in search.liveness if item.is_untried and item.claim.name == entry.name]:
+                reason = f"{describe_sizes(model)}: {untried[0].describe()}"
+            is_optional = model.for_proofs or not is_required or bool(untried)
+            yield Open(entry.name, scope, Method.SEARCH, reason, is_optional=is_optional)
         elif entry.result is not Result.VIOLATED:
             excluded = [f"without {' or '.join(entry.without)}"] if entry.without else []
             own = (*chosen, *excluded, *conditions.get(entry.name, ()), *conditions.get(None, ()))

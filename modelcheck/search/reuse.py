@@ -98,7 +98,7 @@ class EarlierRun:
 
     def save_unfinished(self, exploration: Exploration) -> None:
         """Store a search whose safety holds, with those of its liveness results that more time would not change."""
-        passed = (item for item in exploration.liveness if item.holds or item.is_tested)
+        passed = (item for item in exploration.liveness if item.holds or item.is_tested or item.is_untried)
         kept = tuple(item for item in passed if not item.reached_limit)
         if len(kept) < len(liveness_properties(exploration.model)):
             deferred = replace(exploration, liveness=kept, is_deferred=True)

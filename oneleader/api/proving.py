@@ -23,7 +23,7 @@ from oneleader.api.errors import (
 from oneleader.api.guarantees import describe_peer_restoring, name_standings, prove_node_guarantees
 from oneleader.api.results import Counterexample, Progress, Result, ignore
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext, call_once_after
-from oneleader.modelcheck.base.words import COLUMNS
+from oneleader.modelcheck.base.words import COLUMNS, join_words
 from oneleader.modelcheck.decide.explanations import explain_interruption
 from oneleader.modelcheck.decide.proof_plan import enter_proof, open_proof, prove_or_refute, tabulate_proof
 from oneleader.modelcheck.decide.refutation import judge_premises
@@ -223,9 +223,9 @@ class ProofResult(Result):
         return self.qualify([*compared, *lines])
 
     def qualify(self, lines: Sequence[str]) -> list[str]:
-        """Add the `conditions` to the last line, which is the verdict."""
-        conditions = "".join(f"; {name} {text}" for name, text in self.conditions.items())
-        return [*lines[:-1], lines[-1] + conditions]
+        """Make the last line, which is the verdict, refer to the warnings that state the `conditions`."""
+        reference = f"; see the warning about {join_words(self.conditions)}" if self.conditions else ""
+        return [*lines[:-1], lines[-1] + reference]
 
 
 @public

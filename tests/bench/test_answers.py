@@ -7,6 +7,8 @@ import pytest
 from bench.checker.answers import Cell, ProofReader, format_table, merge_cells, read_answer
 from bench.support.measure import wait_for_answer
 
+OUT_OF_TIME = "production: unknown for 4 and 5 nodes, because the time was up"
+
 
 @pytest.mark.parametrize(
     ("command", "line", "answer"),
@@ -15,6 +17,8 @@ from bench.support.measure import wait_for_answer
         ("check", "  Decided:  2 and 3 nodes, term <= 2: holds", ""),
         ("check", "production: unknown", ""),
         ("check", "production (my.elect): holds within bounds", "holds"),
+        ("check", f"{OUT_OF_TIME}; so far, it holds within bounds for 1 to 3 nodes", "three nodes decided"),
+        ("check", f"{OUT_OF_TIME}; so far, it holds within bounds for 1 and 2 nodes", "unfinished"),
         ("compare", "oneleader: [25 s] 3 nodes: failures tolerated: 1 (tested)", ""),
         ("compare", "failures tolerated    1    unknown", ""),
         ("compare", "  failures tolerated    1    2", "preliminary"),

@@ -165,7 +165,7 @@ def test_dead_code_does_not_hide_an_unknown_check(tmp_path: Path) -> None:
     (tmp_path / "my.elect").write_text(DEAD_HANDLER.partition("check quick")[0] + checks, encoding="utf-8")
     result = run_cli("check", "my.elect", "--engine", "python", "--depth", "4", cwd=tmp_path)
     assert result.returncode == VIOLATED
-    assert result.stdout.splitlines()[-1].startswith("counter: unknown")
+    assert re.fullmatch(r"counter: violated.* unknown .*", result.stdout.splitlines()[-1])
 
 
 def test_property_option_accepts_every_name_in_the_table(tmp_path: Path) -> None:

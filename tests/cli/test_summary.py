@@ -123,8 +123,8 @@ def test_check_prints_engine_statistics_only_with_verbose(counter: Path) -> None
         (("--property", "small"), HOLDS, "counts, counted (not checked)"),
         (("--sample", "--walks", "3"), UNKNOWN, "every state that 6 random walks did not visit"),
         (("--depth", "1"), UNKNOWN, "Next step: Raise or remove --depth."),
-        (("--within", "1 node, count <= 6"), VIOLATED, "the other properties, because the search stops"),
-        (("--within", "1, 2 nodes, count <= 6"), VIOLATED, "2 nodes (not explored)"),
+        (("--within", "1 node, count <= 6"), VIOLATED, "everything else, because the search stops"),
+        (("--within", "1, 2 nodes, count <= 6", "-v"), VIOLATED, "models that were not explored: 2 nodes"),
     ],
     ids=["property", "sample", "depth", "violation", "skipped model"],
 )
@@ -145,9 +145,9 @@ def test_size_of_a_counterexample_is_not_called_unexplored(tmp_path: Path) -> No
         "safety small: forall n in node: n.count < 2\n"
         "check quick:\n    1 node, count <= 3\n    1 node, count <= 4\n"
     )
-    result = run_cli("check", spec)
+    result = run_cli("check", spec, "-v")
     assert result.returncode == VIOLATED
-    assert "1 node with other faults or bounds (not explored)" in unwrap(result.stdout)
+    assert "not explored: 1 node with other faults or bounds" in unwrap(result.stdout)
 
 
 def test_check_discloses_the_risk_of_hash_compaction() -> None:
@@ -161,7 +161,7 @@ def test_check_discloses_that_a_deadline_excludes_message_latency(tmp_path: Path
     (tmp_path / "alarm.elect").write_text(TIMED, encoding="utf-8")
     output = unwrap(run_cli("check", tmp_path / "alarm.elect").stdout)
     assert "rings (the goal is reached within 2 s" in output
-    assert "add your message latency to this time" in output.partition("ok rings ")[2]
+    assert "add your message latency to this time" in output.partition("checked rings ")[2]
 
 
 def test_check_suggests_fairness_if_the_spec_has_none(counter: Path) -> None:

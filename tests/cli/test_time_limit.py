@@ -2,6 +2,7 @@
 
 import json
 import math
+import re
 import shlex
 import time
 from contextlib import nullcontext
@@ -22,7 +23,7 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.decide.time_limit import TimeLimit
 from oneleader.modelcheck.evidence.table import Mark
 from oneleader.modelcheck.liveness.results import TimelyResult
-from oneleader.modelcheck.render.interim import describe_known_sizes
+from oneleader.modelcheck.render.last_line import state_answer
 from oneleader.modelcheck.search.random_runs import timely_runs
 from oneleader.modelcheck.search.schedule import attempts, conclusions
 from oneleader.modelcheck.search.schedule.stages import walks
@@ -115,7 +116,7 @@ def test_unfinished_check_is_unknown_and_continues_without_repeating(stages):
     stages.slow = lambda _, subject: subject == "4 nodes: elects"
     result = run_cli("check", "my.elect", "--jobs", "1")
     assert result.returncode == 3
-    assert ": holds within bounds for 2 and 3 nodes; only safety holds for 4 nodes;" in result.stdout.splitlines()[-1]
+    assert re.fullmatch(r"small: unknown for 4 nodes.* holds .* for 2 and 3 nodes", result.stdout.splitlines()[-1])
     command = " ".join(result.stdout.split()).partition("`oneleader ")[2].partition("`")[0]
     stages.slow = None
     stages.clear()
@@ -138,7 +139,7 @@ def test_unfinished_check_names_what_a_finished_size_leaves_out(stages):
     stages.slow = lambda _, subject: subject == "5 nodes"
     result = run_cli("check", "my.elect", "--jobs", "1")
     assert result.returncode == 3
-    assert "kept: not checked for 4 nodes" in result.stdout.splitlines()[-1]
+    assert "kept is not checked for 4 nodes" in result.stdout.splitlines()[-1]
 
 
 def test_unfinished_check_still_lists_one_leader_at_a_time_as_not_covered(stages):
@@ -153,11 +154,11 @@ def interrupt():
 
 
 @pytest.mark.usefixtures("reused_results")
-def test_interrupted_check_leads_with_what_is_known_and_continues_without_repeating(stages):
+def test_interrupted_check_says_what_is_known_and_continues_without_repeating(stages):
     stages.slow = lambda _, subject: subject == "4 nodes: elects" and interrupt()
     result = run_cli("check", "my.elect", "--jobs", "1", "--total-time", "inf")
     assert result.returncode == 3
-    assert ": holds within bounds for 2 and 3 nodes; only safety holds for 4 nodes;" in result.stdout.splitlines()[-1]
+    assert re.fullmatch(r"small: unknown for 4 nodes.* holds .* for 2 and 3 nodes", result.stdout.splitlines()[-1])
     command = " ".join(result.stdout.split()).partition("`oneleader ")[2].partition("`")[0]
     stages.slow = None
     stages.clear()
@@ -430,7 +431,7 @@ def test_unfinished_check_does_not_claim_a_size_whose_links_were_too_short(is_in
     plan = plan_checks(api.parse(f"{text}\nrecovers can_go_on: true\n"), (), None, ())
     result = run_checks(plan, RunContext(jobs=1).until(stages.now + 60))
     assert result.table.get_cell("no_split_brain", (1, 1)).mark is Mark.UNKNOWN
-    assert not describe_known_sizes(result.verdicts, ())
+    assert "holds" not in state_answer(replace(result.findings, is_out_of_time=True))
 
 
 def test_interrupted_upgrade_does_not_pass_with_the_lowest_bounds(monkeypatch):

@@ -6,7 +6,7 @@ from functools import partial
 
 from oneleader.modelcheck.analysis.number_bounds import list_inferred_bounds
 from oneleader.modelcheck.base.words import COLUMNS, count, format_heading, format_section, format_table
-from oneleader.modelcheck.evidence.table import Table
+from oneleader.modelcheck.evidence.table import Mark, Table
 from oneleader.modelcheck.proof.explain.counterexamples import ProofFailure, Suggestion
 from oneleader.modelcheck.proof.explain.findings import Announcement, list_proved_names
 from oneleader.modelcheck.proof.explain.lease_advice import describe_lease_templates, iter_clock_advice, lacks_invariant
@@ -133,7 +133,7 @@ def summarize_proof(
     format_assumptions = format_beside_claims if claims and has_proof else format_briefly
     context = (
         format_heading(proof.original),
-        *format_claims(claims, width),
+        *format_claims((replace(claim, mark=Mark.PROVED.value) for claim in claims), width),
         *(format_differences(table, width) if table is not None and has_proof else ()),
         *format_section("Faults", [summarize_proof_faults(proof)] if claims and has_proof else (), width),
         *format_assumptions("Assumptions", list_assumptions(proof, failure), width),
@@ -194,7 +194,7 @@ def _list_safety_claims(proof: Proof) -> Iterator[Claim]:
         if proved := [size for size in part.sizes if size.proved]:
             general = [size for size in proved if size.size is None]  # It includes the fixed sizes.
             sizes = join_sizes([size.description for size in general or proved])
-            notes = [] if proof.proved else [f"proved for {sizes}"]  # Otherwise the verdict has the sizes.
+            notes = [] if proof.proved else [f"for {sizes}"]  # Otherwise the verdict has the sizes.
             notes += [f"without {format_fault_kinds(part.without)}"] if part.without else []
             names = [name for name in extract_claim_names(describe_proof_claims(part)) if name != FAILURE]
             names += [] if part.without else [FAILURE]
@@ -456,11 +456,13 @@ def _state_verdict(proof: Proof, failure: ProofFailure | None) -> str:
 
 
 def _describe_mixed_result(proof: Proof, fixed: str, general: str) -> str:
+    """Start with the proof only if the fixed sizes are all that the command requires."""
     settled = list_proved_names(proof)[None]
-    if not settled:
-        return f"{_describe_claims(proof, fixed)}; unknown for {general}"
-    others = list_property_names([name for name in list_claim_names(proof) if name not in settled])
-    return f"{_describe_claims(proof, fixed)}; unknown for {general}: {others}"
+    others = [name for name in list_claim_names(proof) if name not in settled]
+    names = f" ({list_property_names(others)})" if settled else ""
+    if proof.is_sufficient:
+        return f"{_describe_claims(proof, fixed)}; other sizes are unknown{names}"
+    return f"unknown for {general}{names}, but {_describe_claims(proof, fixed)}"
 
 
 def _summarize_exclusivity(results: Sequence[GuaranteeResult]) -> str:

@@ -12,6 +12,7 @@ from oneleader.modelcheck.proof.trusted.networks import covers_unlisted_partitio
 from oneleader.modelcheck.proof.trusted.recovery.schedule import ELECTION_GOALS, find_unsupported, split_goal
 from oneleader.modelcheck.proof.trusted.result import Proof, RecoveryGap
 from oneleader.modelcheck.proof.trusted.runtime_models import claims
+from oneleader.modelcheck.render.caveats import STOPS_AT_VIOLATION
 from oneleader.modelcheck.render.environment import (
     describe_time,
     list_omitted_faults,
@@ -90,7 +91,7 @@ def _covers_partitions(proof: Proof) -> bool:
 def list_gaps(proof: Proof, failure: ProofFailure | None) -> Iterator[Fact]:
     """Yield what the proof does not cover."""
     if failure is not None and failure.is_real:
-        yield Fact("all other properties, because the command stops at the first violation")
+        yield Fact(STOPS_AT_VIOLATION)
         return
     spec, names = proof.original, proof.not_decided
     if omitted := list_unassumed_faults(proof):
@@ -100,7 +101,8 @@ def list_gaps(proof: Proof, failure: ProofFailure | None) -> Iterator[Fact]:
         scope, _, text = gap.partition(": ")
         yield Fact(text, scope=scope) if text else Fact(gap)
     if proof.was_interrupted:
-        yield Fact("the guarantees of generated nodes and any unfinished check, because the command was interrupted")
+        guarantees = "" if proof.guarantees else "the guarantees of generated nodes and "
+        yield Fact(f"{guarantees}any unfinished check, because the command was interrupted")
     provable = set(list_claim_names(proof))
     if unproved := [name for name in names if name in provable]:
         short = f"{summarize_properties(spec, unproved)} (not proved for all requested sizes)"

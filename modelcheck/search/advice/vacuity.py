@@ -8,13 +8,19 @@ from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.spec.protocol import PropertyKind
 
 
+def list_unmet_responses(verdict: Verdict) -> list[str]:
+    """Return the `leads_to` properties whose left side is never true."""
+    responses = {claim.name for claim in verdict.protocol.properties if claim.kind is PropertyKind.LEADS_TO}
+    return [name for name in verdict.coverage.unwitnessed if name in responses]
+
+
 def describe_unreached(verdict: Verdict) -> str:
     """Say why a check is vacuous."""
     coverage, parts = verdict.coverage, []
     if lines := sorted({line for _, line in coverage.missing}):
         parts.append(f"the code on line{'s' if len(lines) > 1 else ''} {join_words(map(str, lines))} never runs")
-    responses = {claim.name for claim in verdict.protocol.properties if claim.kind is PropertyKind.LEADS_TO}
-    parts += (f"the left side of {name} is never true" for name in coverage.unwitnessed if name in responses)
+    responses = list_unmet_responses(verdict)
+    parts += (f"the left side of {name} is never true" for name in responses)
     if names := [name for name in coverage.unwitnessed if name not in responses]:
         noun = "property" if len(names) == 1 else "properties"
         parts.append(f"no run satisfies the reachability {noun} {join_words(names)}")

@@ -14,7 +14,7 @@ from oneleader.cli.output.formats import CHART
 from oneleader.modelcheck.base.words import format_section
 from oneleader.modelcheck.render.durations import warn_of_durations
 from oneleader.modelcheck.render.labels import name_property
-from oneleader.modelcheck.render.simplest_run import format_faults
+from oneleader.modelcheck.render.simplest_run import choose_chart, format_faults
 from oneleader.modelcheck.render.stale_messages import warn_of_stale_message
 from oneleader.modelcheck.search.advice.simplest_run import SimplestRun, find_simplest_run
 from oneleader.modelcheck.search.options import Options
@@ -28,12 +28,13 @@ class Charts:
     """The charts of one spec.
 
     Attributes:
+        is_verbose: Whether to add the last state, and how the run was chosen.
         shown: The run that was charted for each property.
         is_interrupted: Whether the user has pressed Ctrl-C, after which no simpler run is sought.
     """
 
     options: Options
-    shows_last_state: bool
+    is_verbose: bool
     shown: dict[str, Trace] = field(default_factory=dict)
     is_interrupted: bool = False
     _originals: list[Trace] = field(default_factory=list)
@@ -72,15 +73,15 @@ class Charts:
 
     def _print(self, trace: Trace, simplest: SimplestRun | None, heading: Iterable[str], within: str | None) -> None:
         assert trace.violation is not None
-        charted = self.shown[trace.violation.property] = trace if simplest is None else simplest.trace
+        charted = self.shown[trace.violation.property] = trace if simplest is None else choose_chart(simplest, trace)
         self._originals.append(trace)
         print_verdict(heading)
         with handle_output_errors():
             show_trace(charted, CHART)
             print()
-        if self.shows_last_state:
+        if self.is_verbose:
             show_last_state(charted)
         if simplest is not None:
-            print_verdict(format_faults(simplest, trace, within, measure_width()))
+            print_verdict(format_faults(simplest, trace, within, measure_width(), is_verbose=self.is_verbose))
         warnings = (*warn_of_durations(charted), *warn_of_stale_message(charted))
         print_verdict(format_section("Warning", warnings, measure_width()))

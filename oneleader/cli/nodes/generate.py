@@ -26,7 +26,7 @@ from oneleader.cli.nodes.preflight import establish_scope_or_exit, print_warning
 from oneleader.cli.nodes.unattended import warn_about_requests
 from oneleader.cli.nodes.upgrade_options import VerifiedUpgrade, print_upgrade_advice, verify_upgrade
 from oneleader.cli.options.nodes import BundleOptions, GenerateOptions
-from oneleader.cli.output.console import exit_on_error, print_prose, read
+from oneleader.cli.output.console import exit_on_error, measure_width, print_prose, print_verdict, read
 from oneleader.cli.output.file_sets import write_all
 from oneleader.cli.output.progress import progress_line
 from oneleader.cli.shared.nodes_option import parse_counts, resolve_deployed_sizes, resolve_rows
@@ -35,15 +35,18 @@ from oneleader.codegen.deployment.files import list_groups
 from oneleader.codegen.python.package import Follows
 from oneleader.codegen.python.wheel import Wheel, wheel_name, wheel_version
 from oneleader.modelcheck.base.run import make_plain_run
+from oneleader.modelcheck.evidence.table import Mark
+from oneleader.modelcheck.render.verdict_table import format_marks
 from oneleader.modelcheck.search.models import list_sizes
 from oneleader.outputs import kinds
 from oneleader.runtime.coordination import SERVICE
-from oneleader.runtime.protocol.scope import PackageScope, describe_sizes
+from oneleader.runtime.protocol.scope import Grade, PackageScope, describe_sizes
 from oneleader.spec.analysis.founders import find_founder_variables
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Protocol
 
 EXIT_UNKNOWN = 3
+SCOPE_MARKS = {Grade.PROVED: Mark.PROVED, Grade.CHECKED: Mark.CHECKED, Grade.STANDARD: Mark.UNKNOWN}
 PROVING_EQUIVALENCE = "proving the generated code equivalent to the spec"
 ESTABLISHING_SCOPE = "establishing the sizes at which a node may start"
 NOTHING_WRITTEN = "nothing was written"
@@ -185,9 +188,18 @@ def print_package_summary(where: Path, spec: Path, protocol: Protocol, emitted: 
 
 
 def print_scope(protocol: Protocol, scope: PackageScope, emitted: GeneratedPackage) -> None:
-    """Print the last line of a build, after all warnings."""
+    """Print the last lines of a build, after all warnings."""
     sys.stderr.flush()
-    print_prose(f"{protocol.title}: {describe_scope(protocol, scope, emitted.support)}")
+    print_verdict(format_grades(protocol, scope))
+    print_prose(f"{protocol.name}: generated, and {describe_scope(protocol, scope, emitted.support)}")
+
+
+def format_grades(protocol: Protocol, scope: PackageScope) -> Iterator[str]:
+    """Yield the table of a package whose evidence depends on the size."""
+    grades = {size: grade for size in scope.sizes if (grade := scope.grade(size)) in SCOPE_MARKS}
+    if len(set(grades.values())) > 1:
+        rows = [("all safety properties", [SCOPE_MARKS[grade].value for grade in grades.values()])]
+        yield from format_marks(protocol, list(grades), rows, measure_width())
 
 
 def warn_about_guarantees(protocol: Protocol, spec: Path, *, is_upgrade: bool, jobs: int | None = None) -> list[str]:

@@ -37,9 +37,9 @@ from oneleader.spec.source import Source, TextDecodeError
 EXIT_INTERRUPTED = 130
 MIN_COLUMNS = 60
 RESULT_STYLES = {
-    "holds|checked|proved": "green",
+    "holds|checked|proved|safety holds|safety is proved": "green",
     "violated": "bold red",
-    "unknown|not proved|the properties hold": "yellow",
+    "unknown|not proved|partly|caveat": "yellow",
 }
 FLAGS = {
     "checks": "--check",

@@ -137,7 +137,7 @@ def _summarize(status: int, result: Result | None) -> str:
     findings = getattr(result, "findings", None)
     has_finding = findings is not None and (findings.walked is not None or bool(getattr(result, "stalls", ())))
     if findings is not None and findings.violated is None and (status == 1 or has_finding):
-        from oneleader.modelcheck.render.summary import state_answer  # `fmt` must not load the checker.
+        from oneleader.modelcheck.render.last_line import state_answer  # `fmt` must not load the checker.
 
         return state_answer(findings)
     not_decided = getattr(result, "not_decided", ())

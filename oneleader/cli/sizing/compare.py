@@ -35,6 +35,7 @@ from oneleader.cli.shared.time_limit import choose_deadline
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.outputs import kinds
 from oneleader.sizing.compare.as_csv import comparison_to_csv
+from oneleader.sizing.compare.interim import has_violation
 
 EXIT_UNKNOWN = 3
 FORMS = {".svg": "svg", ".png": "png"}
@@ -81,7 +82,7 @@ def run(request: CompareOptions) -> None:
                 question,
                 replace(context, on_stage=on_stage).until(deadline),
                 checkpoints=request.resume,
-                on_size=partial(_announce_size, announce, context),
+                on_size=partial(_announce_size, announce, context, is_detailed=bool(request.progress)),
                 on_preview=None if request.progress is False else partial(_announce_table, announce),
                 table_width=measure_terminal(sys.stdout),
                 is_brief=is_summary and not (request.csv or request.plot or request.resume),
@@ -90,9 +91,13 @@ def run(request: CompareOptions) -> None:
         raise Exit(result.exit_status)
 
 
-def _announce_size(announce: Callable[[str], None], context: RunContext, nodes: int, line: str) -> None:
+def _announce_size(
+    announce: Callable[[str], None], context: RunContext, nodes: int, line: str, *, is_detailed: bool
+) -> None:
+    """Keep a line for Ctrl-C. Unless it has a violation, the preliminary and the final table would only repeat it."""
     context.keep(str(nodes), line)
-    announce(line)
+    if is_detailed or has_violation(line):
+        announce(line)
 
 
 def _announce_table(announce: Callable[[str], None], table: str) -> None:

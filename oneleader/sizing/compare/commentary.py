@@ -12,6 +12,7 @@ from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.fault_tolerance.scenarios import ScenarioResult, describe_scenario
 from oneleader.modelcheck.liveness.models.needs import describe_needs
+from oneleader.modelcheck.render.columns import merge_sizes
 from oneleader.modelcheck.render.conditions import warn_of_timely_findings
 from oneleader.sizing.compare.columns import Column, list_columns
 from oneleader.sizing.compare.number_format import (
@@ -55,17 +56,19 @@ def build_commentary(comparison: Comparison) -> tuple[str, ...]:
     return tuple(lines)
 
 
-def list_warnings(comparison: Comparison) -> list[str]:
+def list_warnings(comparison: Comparison, *, merges_sizes: bool = False) -> list[str]:
+    """Return the warnings. Stored reports have one for each size, so only the terminal merges those that are equal."""
     if comparison.is_stopped:
         violated = (size for size in comparison.all_sizes if size.answer is Answer.VIOLATED)
-        return [_describe_violation(comparison.protocol, size) for size in violated]
+        return [f"{format_size(comparison.protocol, size)}: {_describe_violation(size)}" for size in violated]
     unmeasured: dict[str, list[str]] = {}
     for size in (size for size in comparison.of_sizes if size.problem):
         unmeasured.setdefault(size.problem, []).append(format_size(comparison.protocol, size))
     return [
         *([CONTINUATION] if comparison.is_out_of_time else []),
         *filter(None, [comparison.check_problem]),
-        *(line for size in comparison.all_sizes for line in _list_size_warnings(comparison, size)),
+        *_name_sizes(comparison, merges_sizes=merges_sizes),
+        *_describe_open_deadlines(comparison),
         *(
             f"The figures assume that some node may lead. They leave out the states in which none may, because "
             f"`{claim}` accepts them without a leader"
@@ -97,39 +100,59 @@ def describe_failed_trials(column: Column) -> str:
     )
 
 
-def _describe_violation(protocol: Protocol, size: SizeResult) -> str:
+def _name_sizes(comparison: Comparison, *, merges_sizes: bool) -> list[str]:
+    """Return the warnings about single sizes, each after the sizes that it concerns."""
+    pairs = [
+        (format_size(comparison.protocol, size), text)
+        for size in comparison.all_sizes
+        for text in _list_size_warnings(comparison, size)
+    ]
+    if not merges_sizes:
+        return [f"{name}: {text}" for name, text in pairs]
+    texts = dict.fromkeys(text for _, text in pairs)
+    return [f"{join_words(merge_sizes(name for name, own in pairs if own == text))}: {text}" for text in texts]
+
+
+def _describe_open_deadlines(comparison: Comparison) -> Iterator[str]:
+    clusters: dict[tuple[str, str], list[str]] = {}
+    for item in comparison.open_deadlines:
+        clusters.setdefault((item.name, item.reason), []).append(item.cluster)
+    for (name, reason), own in clusters.items():
+        yield f"{join_words(merge_sizes(own))}: it is unknown whether `{name}` meets its deadline, because {reason}"
+
+
+def _describe_violation(size: SizeResult) -> str:
     advice = f"run `oneleader {'check' if size.violation is None else 'prove'}` for the counterexample"
     if size.violated_in_trial:
         advice = "`oneleader simulate` may find a run that shows it"
-    return f"{format_size(protocol, size)}: the protocol violates a property ({size.reason}); {advice}"
+    return f"the protocol violates a property ({size.reason}); {advice}"
 
 
 def _list_size_warnings(comparison: Comparison, size: SizeResult) -> Iterator[str]:
     protocol = comparison.protocol
-    name = format_size(protocol, size)
     has_own_advice = comparison.check_problem and any(
         fact.scope.sizes == size.sizes for fact in comparison.failed_check
     )
     if size.answer is Answer.VIOLATED and not has_own_advice:
-        yield _describe_violation(protocol, size)
+        yield _describe_violation(size)
     for case in size.tolerance.split_brain:
         yield (
-            f"{name}: split brain in the partition {describe_scenario(protocol, case.scenario)}: "
+            f"split brain in the partition {describe_scenario(protocol, case.scenario)}: "
             f"{_name_sides(case.winners)} can elect a leader"
         )
     if needs := size.tolerance.needs:
         cases = [case for case in (*size.tolerance.crashes, *size.tolerance.partitions) if case.needs]
-        yield f"{name}: with {_list_examples(protocol, cases)}, a leader can be elected {describe_needs(needs)}"
+        yield f"with {_list_examples(protocol, cases)}, a leader can be elected {describe_needs(needs)}"
     for claim, needs in size.explored.needs.items():
-        yield f"{name}: {claim} {'passes' if claim in size.explored.tested else 'holds'} {describe_needs(needs)}"
+        yield f"{claim} {'passes' if claim in size.explored.tested else 'holds'} {describe_needs(needs)}"
     conditions = [result for result in size.timely if not result.fails_strictly]
-    yield from (f"{name}: {warning}" for warning in warn_of_timely_findings(conditions))
+    yield from warn_of_timely_findings(conditions)
     for claim in (claim for claim in size.explored.tested if claim != size.violated):
-        yield f"{name}: {claim} is only tested on random states"
+        yield f"{claim} is only tested on random states"
     keeping_leader = [case for case in size.tolerance.crashes if case.answer is Survival.KEEPS]
     if keeping_leader:
         yield (
-            f"{name}: with {_list_examples(protocol, keeping_leader)}, some states keep their current leader, and no "
+            f"with {_list_examples(protocol, keeping_leader)}, some states keep their current leader, and no "
             "way was found to replace that leader while it is running"
         )
 

@@ -1,10 +1,10 @@
 """Test the `recovers` properties of a spec with the round trips and the timers of a deployment."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.decide.timely_plans import find_paced_failure
+from oneleader.modelcheck.decide.timely_plans import PacedResult, try_paced_goal
 from oneleader.modelcheck.evidence.facts import Method, Refuted, Scope
 from oneleader.modelcheck.search.known_specs import is_known_to_pass
 from oneleader.modelcheck.search.models import build_model
@@ -12,7 +12,7 @@ from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.sizing.compare.columns import Column, list_columns
 from oneleader.sizing.compare.request import Request
-from oneleader.sizing.compare.result import Comparison
+from oneleader.sizing.compare.result import Comparison, OpenDeadline
 from oneleader.sizing.trials.environment import tabulate_delays
 from oneleader.sizing.trials.world import World
 from oneleader.spec.protocol import Property, PropertyKind, Protocol
@@ -26,15 +26,19 @@ def add_missed_deadlines(comparison: Comparison, request: Request, run: RunConte
         return comparison
     world, timers = request.assumptions.world, request.assumptions.timers
     violations, problems = [], []
+    undecided: list[OpenDeadline] = []
     for column in list_columns(comparison):
         pace = build_pace(world if column.placement is None else column.placement.layout.spread(world), timers)
-        if goal := find_failing_goal(request, column, goals, pace, run):
+        results = dict(_try_goals(request, column, goals, pace, run))
+        undecided += (OpenDeadline(name, column.title, own.obstacle) for name, own in results.items() if own.obstacle)
+        if goal := _find_failure(results.values()):
             scope = replace(Scope.of_model(column.size.model), pace=pace)
             violations.append(Refuted(goal, scope, Method.TIMELY_RUNS, f"{goal} fails if {pace.describe()}"))
             command = f"oneleader check {quote_path(comparison.protocol.source.name)}"
             advice = f"run `{command} --round-trips {pace.round_trip:g}ms`"
             advice = f"copy the timers into the spec, and {advice}" if timers else advice
             problems.append(f"With {column.title}, `{goal}` fails if {pace.describe()}. For a counterexample, {advice}")
+    comparison = replace(comparison, open_deadlines=tuple(undecided))
     return comparison.add_failed_check(violations, problems[0]) if violations else comparison
 
 
@@ -57,11 +61,23 @@ def build_pace(world: World, timers: Mapping[str, tuple[float, float]]) -> Pace:
 
 def find_failing_goal(request: Request, column: Column, goals: Iterable[Property], pace: Pace, run: RunContext) -> str:
     """Name the first goal that fails, as when a heartbeat outlasts another timer, or return an empty string."""
+    return _find_failure(result for _, result in _try_goals(request, column, goals, pace, run))
+
+
+def _find_failure(results: Iterable[PacedResult]) -> str:
+    return next((result.failing for result in results if result.failing), "")
+
+
+def _try_goals(
+    request: Request, column: Column, goals: Iterable[Property], pace: Pace, run: RunContext
+) -> Iterator[tuple[str, PacedResult]]:
+    """Yield the name and the result of each goal, up to the first that fails."""
     for goal in goals:
         model = build_model(request.protocol, request.row, column.size.sizes, Options())
         claim = next(claim for claim in model.protocol.properties if claim.name == goal.name)
         faults = tuple(fault for fault in model.faults if fault.kind not in claim.without)
         model = replace(model, given=column.size.model.given, pace=pace, faults=faults)
-        if name := find_paced_failure(model, claim, run):
-            return name
-    return ""
+        result = try_paced_goal(model, claim, run)
+        yield goal.name, result
+        if result.failing:
+            return

@@ -11,6 +11,7 @@ from oneleader.sizing.compare.record import Cells, Record
 from oneleader.sizing.compare.result import PROVED
 
 UNDECIDED = "not decided yet"
+VIOLATED = "a property is violated"
 
 
 def describe_size(record: Record, cells: Cells) -> str:
@@ -22,6 +23,11 @@ def describe_size(record: Record, cells: Cells) -> str:
     if not tolerance == safety == UNDECIDED:
         known += f"failures tolerated: {tolerance}", f"safety: {safety}"
     return f"{cluster}: {'; '.join(known)}" if known else ""
+
+
+def has_violation(line: str) -> bool:
+    """Return whether a result of `describe_size` reports a violation."""
+    return line.endswith(VIOLATED)
 
 
 def describe_tolerance(record: Record, cells: Cells) -> str:
@@ -42,7 +48,7 @@ def describe_tolerance(record: Record, cells: Cells) -> str:
 def describe_safety(record: Record, cells: Cells) -> str:
     safety = find_safety(cells.best_check)
     if record.list_violations(cells):
-        return "a property is violated"
+        return VIOLATED
     if record.is_proved(cells):
         return PROVED
     if safety is not None and safety != SafetyScope():

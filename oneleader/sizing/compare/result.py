@@ -207,6 +207,15 @@ class TimerAdvice:
 
 
 @immutable
+class OpenDeadline:
+    """A deadline that the test with the timers and round trips of one size or placement has not decided."""
+
+    name: str
+    cluster: str
+    reason: str
+
+
+@immutable
 class Comparison:
     """The results for all sizes, in the order requested. `seconds` is the duration of the comparison."""
 
@@ -230,6 +239,7 @@ class Comparison:
     """The first check's violation with the command that shows the run, or the reason why that check has no answer."""
     handovers: tuple[tuple[Model, Handover], ...] = ()
     """The time without a leader after each input that can end a leadership."""
+    open_deadlines: tuple[OpenDeadline, ...] = ()
 
     @property
     def is_violated(self) -> bool:

@@ -9,12 +9,13 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 
-from oneleader.modelcheck.evidence.table import Answer
+from oneleader.modelcheck.evidence.table import Answer, Table
 from oneleader.modelcheck.fault_tolerance.scenarios import SURVIVED, ScenarioResult
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.liveness.results import Handover
 from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds
 from oneleader.modelcheck.render.outages import summarize_handover
+from oneleader.modelcheck.render.verdict_table import format_differences
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.sizing.compare.advice import describe_condition, describe_safety, is_refuted_by_trials, recommend
@@ -114,8 +115,9 @@ def format_refusal(comparison: Comparison, width: int) -> Iterator[str]:
     """Yield the whole output of a comparison that has stopped at a safety violation."""
     yield f"{comparison.protocol.title} is unsafe, so its sizes were not compared."
     yield from format_violations(comparison)
-    for warning in list_warnings(comparison):
-        yield from ("", *wrap(f"{warning}.", width))
+    if all(size.violation is None for size in comparison.of_sizes):  # They only say where to find a chart.
+        for warning in list_warnings(comparison):
+            yield from ("", *wrap(f"{warning}.", width))
 
 
 def describe_recommendation(comparison: Comparison) -> str:
@@ -160,21 +162,25 @@ def list_failover_rows(comparison: Comparison) -> Iterator[Row]:
         )
 
 
-def list_remarks(comparison: Comparison, first: str = "", last: str = "") -> list[str]:
+def list_remarks(comparison: Comparison, first: str = "", last: str = "", *, merges_sizes: bool = False) -> list[str]:
     """Return the paragraphs below the table. The final one is enclosed in the sentences `first` and `last`."""
     paragraphs = [
-        *(f"{warning}." for warning in list_warnings(comparison)),
+        *(f"{warning}." for warning in list_warnings(comparison, merges_sizes=merges_sizes)),
         " ".join(_list_zone_notes(comparison)),
         " ".join(filter(None, (first, *_list_notes(comparison), last))),
     ]
     return list(filter(None, paragraphs))
 
 
-def format_conclusion(comparison: Comparison, width: int, table_width: int | None = None) -> Iterator[str]:
-    """Yield the failover rows, the warnings and the notes."""
+def format_conclusion(
+    comparison: Comparison, table: Table, width: int, table_width: int | None = None
+) -> Iterator[str]:
+    """Yield the failover rows, the evidence for each property if that depends on the size, and the remarks."""
     yield from (_format_row(comparison, *row, table_width) for row in list_failover_rows(comparison))
+    if not table.violations and (differences := list(format_differences(table, width))):
+        yield from ("", *differences)
     yield from format_runs(comparison, width)
-    for paragraph in list_remarks(comparison, _describe_network(comparison), MORE):
+    for paragraph in list_remarks(comparison, _describe_network(comparison), MORE, merges_sizes=True):
         yield from ("", *wrap(paragraph, width))
 
 

@@ -9,8 +9,9 @@ from oneleader.api.checking import CheckResult, add_default_engine, plan_checks,
 from oneleader.api.errors import make_run
 from oneleader.modelcheck.decide.request import Listener
 from oneleader.modelcheck.evidence.table import Table
+from oneleader.modelcheck.render.last_line import state_answer
 from oneleader.modelcheck.render.report import describe_coverage_gaps
-from oneleader.modelcheck.render.summary import describe_passed_size, state_answer
+from oneleader.modelcheck.render.summary import describe_passed_size
 from oneleader.modelcheck.render.table_json import convert_table
 from oneleader.modelcheck.render.verdict_table import describe_size
 from oneleader.modelcheck.search.verdict import Exploration

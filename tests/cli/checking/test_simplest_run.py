@@ -87,7 +87,9 @@ def test_chart_has_no_restart_but_the_trace_is_the_shortest_run(tmp_path: Path) 
     assert_golden(Path(__file__).parents[1] / "golden/simplest_run.txt", result.output)
     shortest = json.loads((tmp_path / "shortest.json").read_text(encoding="utf-8"))
     assert [step["kind"] for step in shortest["steps"]] == ["restart"] * 2
-    advice = next(line for line in result.stdout.splitlines() if line.endswith("--trace run.json"))
+    advice = next(
+        line for line in check(tmp_path, SHORTCUT, "-v").stdout.splitlines() if line.endswith("--trace run.json")
+    )
     check(tmp_path, SHORTCUT, *shlex.split(advice))
     simpler = json.loads((tmp_path / "run.json").read_text(encoding="utf-8"))
     assert [step["kind"] for step in simpler["steps"]] == ["action"] * 4
@@ -124,8 +126,20 @@ def test_statements_about_faults_have_their_scope(tmp_path: Path) -> None:
         "safety punctual: not late\ncheck quick: 1 node\n"
     )
     outputs = (check(tmp_path, text).stdout for text in (needless_with_two, paused, paused.replace("1 s", "9 s")))
-    lines = (line for output in outputs for line in output.splitlines(keepends=True) if line.startswith("Faults:"))
+    lines = (line for output in outputs for line in output.splitlines(keepends=True) if line.startswith("Cause:"))
     assert_golden(Path(__file__).parents[1] / "golden/needed_faults.txt", "".join(lines))
+
+
+def test_chart_leaves_out_deliveries_that_only_keep_a_link_in_order(tmp_path: Path) -> None:
+    text = LETTERS.format(network="loss, duplication, reordering", text=2).replace("text < 10", "digit == 2")
+    assert len(simplest_run.find_simplest_run(find_run(tmp_path, text), PYTHON).trace) == 3
+    assert re.findall(r"after (?:step )?(\d+)", check(tmp_path, text).stdout) == ["2"] * 3
+
+
+def test_loss_that_the_chart_does_not_show_is_not_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(simplest_run, "MAX_QUEUED_STEPS", 1)
+    assert "Cause:" not in check(tmp_path, LETTERS.format(network="loss, duplication, reordering", text=2)).stdout
+    assert "Cause:" in check(tmp_path, LETTERS.format(network="loss, duplication, reordering", text=11)).stdout
 
 
 def test_needed_fault_keeps_the_run(tmp_path: Path) -> None:
@@ -186,7 +200,7 @@ def test_each_violated_property_has_one_chart(options: tuple[str, ...], tmp_path
 def test_run_beyond_the_bounds_gives_way_to_a_simpler_one_within_them(capsys: pytest.CaptureFixture[str]) -> None:
     protocol = api.parse(SHORTCUT)
     within, beyond = (api.check(protocol, within=sizes).findings.violated for sizes in ("1 node", "2 nodes"))
-    charts = Charts(PYTHON, shows_last_state=False)
+    charts = Charts(PYTHON, is_verbose=False)
     charts.show_beyond_bounds(WalkViolation(beyond.outcome, beyond.trace, "deeper", "2 nodes"), [within.model])
     charts.show(within.trace)
     assert list_charted(Result(VIOLATED, capsys.readouterr().out, "")) == ["low"]

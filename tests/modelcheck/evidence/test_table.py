@@ -60,6 +60,6 @@ def test_table_is_shown_only_if_a_mark_depends_on_the_size():
 
 def test_compact_table_lists_sizes_with_gaps_in_one_heading():
     cells = [Cell("s", (size,), Mark.CHECKED if size < 9 else Mark.UNKNOWN) for size in (3, 5, 7, 9)]
-    heading, row = format_differences(merge(*cells), 80, is_compact=True)
+    heading, row = format_differences(merge(*cells), 80)
     assert "3, 5 and 7 nodes" in heading
     assert row.split() == ["s", "checked", "unknown"]

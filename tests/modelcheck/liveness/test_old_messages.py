@@ -99,9 +99,9 @@ def test_verdict_says_if_a_bound_leaves_the_dependence_open() -> None:
     text = edit_spec(ASKS_ONCE, ("    served: bool", "    waited: nat = 0\n    served: bool"))
     text += "action wait:\n    waited := waited + 1\n    served := served or waited > 9\n"
     result = check_protocol(check(Source("p.elect", text))[0], within="2 nodes, waited <= 1")
-    assert result.summarize()[-1].endswith(
-        "(is_served: if delayed messages can still arrive, otherwise not determined)"
-    )
+    *_, last_line = lines = result.summarize()
+    assert "if delayed messages can still arrive, otherwise not determined" in " ".join(" ".join(lines).split())
+    assert last_line.endswith("is subject to a condition")
     assert '"needs_old_messages": null' in json.dumps(result.to_json())
 
 

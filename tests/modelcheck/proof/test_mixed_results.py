@@ -78,7 +78,7 @@ def test_mixed_result_is_certified_and_reused(tmp_path, monkeypatch):
     assert (verdict["exit_status"], [size["proved"] for size in verdict["sizes"]]) == (3, [True, False])
     assert "any" in [size["size"] for size in verdict["reduced"]["sizes"]]
     assert {OWN, ONE_LEADER_PER_TOKEN}.intersection(result.not_decided) == {OWN}
-    assert result.summarize()[-1].startswith(f"{protocol.name}: proved")
+    assert result.summarize()[-1].startswith(f"{protocol.name}: unknown")
     assert LEARNED_ROLE not in "".join(result.summarize(verbose=True))
     result.write_certificate(tmp_path / "proof")
     assert rechecked(tmp_path / "proof", protocol, 60).holds

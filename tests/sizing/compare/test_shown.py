@@ -31,7 +31,6 @@ from oneleader.sizing.compare.number_format import (
 )
 from oneleader.sizing.compare.result import Comparison
 from oneleader.sizing.compare.sizes import sizes_of
-from oneleader.sizing.compare.summary import format_conclusion
 from oneleader.sizing.compare.tolerance import Tolerance
 from oneleader.sizing.trials.estimates import Estimate
 from tests.docs.schemas import build_exact_schema
@@ -87,6 +86,10 @@ def test_schema_rejects_extra_or_missing_keys(path: tuple[str | int, ...]) -> No
         else:
             part["more"] = 1
         assert not VALIDATOR.is_valid(spoiled)
+
+
+def conclude(compared):
+    return CompareResult(compared).conclude().splitlines()
 
 
 def test_schema_is_valid_json_schema() -> None:
@@ -184,8 +187,8 @@ def test_figure_is_deterministic() -> None:
 
 
 def test_summary_explains_a_missing_quorum() -> None:
-    assert "`quorum(...)`" in " ".join(format_conclusion(bare(), 100))
-    assert "`quorum(...)`" not in " ".join(format_conclusion(usual(), 100))
+    assert "`quorum(...)`" in " ".join(conclude(bare()))
+    assert "`quorum(...)`" not in " ".join(conclude(usual()))
 
 
 @pytest.mark.parametrize("is_suggested", [True, False])
@@ -194,7 +197,7 @@ def test_unknown_safety_suggests_a_proof_unless_one_has_failed(is_suggested: boo
     failure = Open("", Scope.of_model(size.model), Method.INDUCTION, "why", detail=Induction("z3", obstacle="why"))
     facts = () if is_suggested else (failure,)
     unknown = replace(size, searched=(), facts=facts)
-    assert ("--prove" in " ".join(format_conclusion(comparison(unknown), 100))) == is_suggested
+    assert ("--prove" in " ".join(conclude(comparison(unknown)))) == is_suggested
 
 
 def test_each_process_type_has_its_own_figure():
@@ -266,6 +269,6 @@ def test_process_type_must_be_up_only_if_each_crash_of_it_is_fatal():
 def test_p99_has_one_unit_and_stays_in_its_column(low, high, cell):
     size = of_size(RAFT, 3, tolerance(RAFT, 3, 1, 1))
     size = replace(size, elections=replace(size.elections, percentile_99=Estimate(low, low, high)))
-    median_row, tail_row, *_ = format_conclusion(comparison(size), 100)
+    median_row, tail_row, *_ = conclude(comparison(size))
     assert f" {cell} " in tail_row
     assert tail_row.index("95 % confidence") == median_row.index("simulated")

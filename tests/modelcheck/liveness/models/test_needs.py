@@ -200,7 +200,8 @@ def test_verdict_line_json_and_api_agree(case: str) -> None:
     assert (found["needs"], found["needs_inputs"], found["needs_old_messages"]) == (needs, bool(needs), False)
     assert document.get("needs") == ({"goal": needs} if needs else None)
     assert list(result.conditions) == (["goal"] if needs else [])
-    assert ("`that` or `this`" in result.summarize()[-1]) is bool(needs)
+    assert ("`that` or `this`" in " ".join(" ".join(result.summarize()).split())) is bool(needs)
+    assert ("goal is subject to a condition" in result.summarize()[-1]) is bool(needs)
 
 
 def test_resumed_check_keeps_the_needs(tmp_path: Path) -> None:

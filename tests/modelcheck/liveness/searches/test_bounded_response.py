@@ -314,7 +314,8 @@ def test_summary_qualifies_a_worst_case_with_a_full_link(tmp_path: Path) -> None
     (search,) = json.loads(result.stdout)["explorations"]
     assert (result.returncode, search["future"][0]["full_link"]) == (0, 16)
     output = run_cli("check", tmp_path / "pings.elect", "--engine", "python").stdout
-    assert "is_heard: if no link holds more than 16 messages" in output.splitlines()[-1]
+    assert "is_heard (holds if no link holds more than 16 messages" in " ".join(output.split())
+    assert "safety and is_heard are subject to a condition" in output.splitlines()[-1]
 
 
 DAMPED = """\

@@ -9,7 +9,7 @@ from oneleader import api
 from oneleader.modelcheck.liveness.timely import outages
 from oneleader.modelcheck.liveness.timely.influence import find_influential_timers
 from oneleader.modelcheck.liveness.timely.slow_runs import explain_slowest_run
-from oneleader.modelcheck.render.outages import describe_outages, list_slower_goals
+from oneleader.modelcheck.render.outages import STUCK, describe_outages, list_slower_goals
 from oneleader.modelcheck.search.outage_figures import count_given_up, summarize_outages
 from oneleader.modelcheck.traces.trace import is_behaviour
 from tests.modelcheck.liveness.timely.timely_support import (
@@ -85,7 +85,7 @@ def test_figures_say_whether_they_omit_runs_that_need_an_input(can_break, omits_
     (figures,) = summarize_outages(results)
     assert figures.omits_stalls is omits_stalls
     (line,) = describe_outages(results)
-    assert ("not counted" in line) is omits_stalls
+    assert line.startswith(STUCK) is omits_stalls
 
 
 def test_recovery_from_a_crash_is_a_failover_only_if_the_spec_has_a_leader():

@@ -129,7 +129,16 @@ def test_missed_deadline_fails_the_commands_and_replays(tmp_path, timing):
 
 @pytest.mark.usefixtures("quickly_compiled")
 def test_left_side_that_no_test_meets_is_unknown():
-    assert api.check(api.parse(NEVER_ASKED.replace("LIMIT", "5 s")), jobs=1).exit_status == 3
+    result = api.check(api.parse(NEVER_ASKED.replace("LIMIT", "5 s")), jobs=1)
+    assert (result.exit_status, result.table.grade("soon").value, result.tested) == (3, "unknown", [])
+
+
+@pytest.mark.usefixtures("quickly_compiled")
+def test_size_whose_runs_never_meet_the_left_side_is_not_called_tested():
+    text = SPEC.replace("asked and (", "asked and size(client) > 1 and (").replace("LIMIT", "5 s")
+    result = api.check(api.parse(text.replace("2 clients", "1, 2 clients")), jobs=1)
+    marks = [cell.mark.value for cell in result.table.get_row("soon")]
+    assert (result.exit_status, marks) == (0, ["unknown", "tested"])
 
 
 @needs_compiler

@@ -52,7 +52,9 @@ def test_safety_holds_if_longer_links_never_fill_up(check):
 @pytest.mark.parametrize(("changes", "capacity"), [((PATIENT, STATED), 2), ((NO_PARTITION, FLOODS), 16)])
 def test_remaining_full_link_is_a_condition(check, tmp_path, changes, capacity):
     assert check(*changes) == (HOLDS, capacity)
-    assert f"more than {capacity} messages" in run_cli("check", "p.elect", cwd=tmp_path).stdout.splitlines()[-1]
+    output = run_cli("check", "p.elect", cwd=tmp_path).stdout
+    assert f"more than {capacity} messages" in " ".join(output.split())
+    assert "subject to a condition" in output.splitlines()[-1]
 
 
 @pytest.mark.usefixtures("default_walks")
