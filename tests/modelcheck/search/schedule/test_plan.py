@@ -93,7 +93,7 @@ def test_sampled_dead_end_can_be_replayed(tmp_path) -> None:
 
 def test_report_does_not_claim_a_tested_property() -> None:
     protocol = api.parse(DIALS)
-    evidence = Evidence(protocol, api.check(protocol, checks=["second"], jobs=1).verdicts)
+    evidence = Evidence(protocol, api.check(protocol, jobs=1).verdicts[1:])
     assert find_status(evidence, "is_cleared", Cluster((5,))) is ClaimStatus.UNKNOWN
     assert is_tested(evidence, "is_cleared", Cluster((5,)))
     assert {row.name: row.answer for row in list_property_results(evidence)}["is_cleared"] == "tested"
