@@ -5,7 +5,7 @@ from collections import Counter
 
 from oneleader.modelcheck.analysis.compared_constants import find_thresholds
 from oneleader.modelcheck.evidence.scopes import includes_size
-from oneleader.modelcheck.search.verdict import Result
+from oneleader.modelcheck.search.verdict import Exploration, Result
 from oneleader.modelcheck.semantics.initial_states import Beginning, close_gaps
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.report.evidence import Evidence
@@ -41,6 +41,11 @@ def has_stated_faults(model: Model, protocol: Protocol, name: str) -> bool:
     excluded = next((claim.without for claim in protocol.properties if claim.name == name), frozenset())
     faults = (fault for fault in protocol.faults if fault.kind not in excluded and fault.up_to != 0)
     return model.network == protocol.network and all(fault in model.faults for fault in faults)
+
+
+def list_holding_names(exploration: Exploration) -> set[str]:
+    """Return the names of the properties that hold in every state within the bounds."""
+    return {result.name for result in exploration.properties if result.result is Result.HOLDS}
 
 
 def _collect_results(evidence: Evidence, name: str, cluster: Cluster) -> set[Result]:

@@ -26,7 +26,7 @@ from oneleader.report.archive import ENDING
 from oneleader.report.assumptions import define_terms, describe_trusted_base, list_assumptions
 from oneleader.report.changes import build_changes_section
 from oneleader.report.checks import build_check_section
-from oneleader.report.claims import build_claims, has_safety_claim, list_exclusions
+from oneleader.report.claims import build_claims, has_safety_claim
 from oneleader.report.clauses import ClauseJustification
 from oneleader.report.collect import CertificateArchive, ReportInputs, build_trace_section
 from oneleader.report.crashes import evaluate_crashes
@@ -35,6 +35,7 @@ from oneleader.report.edit import build_edit_section, choose_purpose
 from oneleader.report.environment import build_environment_section, format_options
 from oneleader.report.evidence import Evidence, require_coverage
 from oneleader.report.guarantees import find_failover, list_lease_terms, list_runtime_assumptions
+from oneleader.report.limits import list_exclusions
 from oneleader.report.losses import list_losses
 from oneleader.report.model import (
     FORMAT,

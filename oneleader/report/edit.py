@@ -4,14 +4,10 @@ from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.liveness.models.bounded_response_model import has_stricter_timing, list_omitted_causes
 from oneleader.modelcheck.search.verdict import Result, UnmetPremise, collect_needs
-from oneleader.report.claims import (
-    describe_proof_environment,
-    disclaim_full_links,
-    disclaim_idle_inputs,
-    stamp_claim,
-)
+from oneleader.report.claims import describe_proof_environment, stamp_claim
 from oneleader.report.evidence import Evidence
 from oneleader.report.example_runs import Purpose
+from oneleader.report.limits import disclaim_full_links, disclaim_idle_inputs
 from oneleader.report.model import (
     ChangesSection,
     ClaimStatus,

@@ -17,7 +17,7 @@ from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Result
-from oneleader.report import claims, edit, phrases
+from oneleader.report import claims, edit, limits, phrases
 from oneleader.report.checks import build_check_section
 from oneleader.report.evidence import Evidence
 from oneleader.report.guarantees import list_lease_terms, list_runtime_assumptions
@@ -49,7 +49,7 @@ def in_words(function):
     return lambda *arguments, **options: load_wording().apply(function(*arguments, **options))
 
 
-build_claims, list_exclusions = in_words(made.build_claims), in_words(claims.list_exclusions)
+build_claims, list_exclusions = in_words(made.build_claims), in_words(limits.list_exclusions)
 state_results = in_words(claims.state_results)
 describe_environment = in_words(phrases.describe_environment)
 describe_bounded_sizes = in_words(phrases.describe_bounded_sizes)
@@ -93,7 +93,7 @@ def test_bounded_check_claim_states_its_bounds() -> None:
     standing, text = first(evidence)
     assert standing is ClaimStatus.CHECKED
     assert text.startswith("Checked within bounds, not proved: for 3 and 4 nodes within term <= 2, ")
-    assert "not_claimed.beyond_bounds" in [limit.kind for limit in claims.list_exclusions(evidence)]
+    assert "not_claimed.beyond_bounds" in [limit.kind for limit in limits.list_exclusions(evidence)]
 
 
 def test_claim_omits_bounds_that_were_never_reached() -> None:
@@ -271,7 +271,7 @@ def list_kinds(evidence: Evidence) -> list[str]:
 def test_guarantees_are_claimed_instead_of_disclaimed() -> None:
     evidence = Evidence(RAFT, proved=make_proofs(RAFT, (None,)), guarantees=tuple(Guarantee))
     assert list_kinds(evidence) == ["claim.exclusive", "claim.proved", "claim.rejoin_exclusive"]
-    exclusions = {statement.kind: statement.values for statement in claims.list_exclusions(evidence)}
+    exclusions = {statement.kind: statement.values for statement in limits.list_exclusions(evidence)}
     assert "not_claimed.pause" in exclusions
     assert "not_claimed.exclusivity" not in exclusions
     assert [fault.kind for fault in exclusions["not_claimed.faults"]["faults"]] == ["unmodelled.byzantine"]
@@ -328,7 +328,7 @@ def test_guarantees_are_claimed_for_generated_nodes() -> None:
 def test_proof_for_a_less_reliable_network_is_an_exception_to_the_disclaimer(is_wider: bool) -> None:
     protocol = replace(RAFT, network=Network(loss=False, duplication=False, reordering=True))
     proof = make_proofs(RAFT if is_wider else protocol, (None,))
-    kinds = [statement.kind for statement in claims.list_exclusions(Evidence(protocol, (), proof))]
+    kinds = [statement.kind for statement in limits.list_exclusions(Evidence(protocol, (), proof))]
     assert ("not_claimed.wider_proof" in kinds) is is_wider
 
 
@@ -350,8 +350,8 @@ def test_recovery_claim_names_the_actions_of_its_proof() -> None:
 
 def test_limit_on_sizes_names_only_the_properties_that_have_it() -> None:
     proofs = make_proofs(RAFT, (None,)) + make_proofs(RAFT, (3,), names=(LEADS, "own"))
-    limits = claims.list_exclusions(Evidence(RAFT, proved=proofs))
-    assert [limit.values["properties"] for limit in limits if limit.kind == "not_claimed.property_sizes"] == ["`own`"]
+    gaps = limits.list_exclusions(Evidence(RAFT, proved=proofs))
+    assert [gap.values["properties"] for gap in gaps if gap.kind == "not_claimed.property_sizes"] == ["`own`"]
 
 
 def test_guarantee_that_the_configuration_turns_off_is_not_the_verdict() -> None:
@@ -475,8 +475,8 @@ def test_one_leader_at_a_time_is_disclaimed_unless_a_property_proves_it(formula:
     )
     for names, is_proved in ((("one_leader_per_token", "alone"), is_recognized), (("one_leader_per_token",), False)):
         proof = make_proofs(protocol, (None,), names=names)
-        kinds = {gap.kind for gap in claims.list_exclusions(Evidence(protocol, proved=proof))}
-        assert (claims.STATED_EXCLUSIVITY in kinds, "not_claimed.exclusivity" in kinds) == (is_proved, not is_proved)
+        kinds = {gap.kind for gap in limits.list_exclusions(Evidence(protocol, proved=proof))}
+        assert (limits.STATED_EXCLUSIVITY in kinds, "not_claimed.exclusivity" in kinds) == (is_proved, not is_proved)
 
 
 @pytest.mark.parametrize(
@@ -499,9 +499,9 @@ def test_one_leader_at_a_time_is_disclaimed_if_it_is_open_or_trivial(
     )
     searches = (make_exploration(protocol, (size,), {**HOLDS, "alone": result}) for size, result in results.items())
     proofs = make_proofs(protocol, *((size,) for size in proved), names=("alone",))
-    gaps = claims.list_exclusions(Evidence(protocol, (verdict(protocol, *searches),), proofs))
+    gaps = limits.list_exclusions(Evidence(protocol, (verdict(protocol, *searches),), proofs))
     kinds = {gap.kind for gap in gaps}
-    assert (claims.STATED_EXCLUSIVITY in kinds, "not_claimed.exclusivity" in kinds) == (is_stated, not is_stated)
+    assert (limits.STATED_EXCLUSIVITY in kinds, "not_claimed.exclusivity" in kinds) == (is_stated, not is_stated)
 
 
 @pytest.mark.parametrize("omitted", ["nothing", "restart", "loss"])
@@ -514,8 +514,8 @@ def test_one_leader_at_a_time_is_disclaimed_if_its_check_omits_a_fault(omitted: 
     search = make_exploration(protocol, (2,), {**HOLDS, "alone": Result.HOLDS})
     changes = {"restart": {"faults": ()}, "loss": {"network": replace(protocol.network, loss=False)}}
     search = replace(search, model=replace(search.model, **changes.get(omitted, {})))
-    kinds = {gap.kind for gap in claims.list_exclusions(Evidence(protocol, (verdict(protocol, search),)))}
-    assert (claims.STATED_EXCLUSIVITY in kinds) is (omitted == "nothing")
+    kinds = {gap.kind for gap in limits.list_exclusions(Evidence(protocol, (verdict(protocol, search),)))}
+    assert (limits.STATED_EXCLUSIVITY in kinds) is (omitted == "nothing")
     assert ("not_claimed.exclusivity" in kinds) is (omitted != "nothing")
 
 

@@ -14,11 +14,11 @@ from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.options import EngineKind, EngineOptions
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
 from oneleader.report.changes import build_changes_section, find_built_in_baseline
-from oneleader.report.claims import STATED_EXCLUSIVITY
 from oneleader.report.earlier.statements import restore_statements
 from oneleader.report.edit import build_edit_section, choose_purpose
 from oneleader.report.evidence import Evidence
 from oneleader.report.html import render_page
+from oneleader.report.limits import STATED_EXCLUSIVITY
 from oneleader.report.model import Baseline, state
 from oneleader.report.scenario import build_scenario_section
 from oneleader.report.subject import Subject

@@ -34,7 +34,7 @@ from oneleader.report.archive import InvalidArchiveError
 from oneleader.report.certificates import RecheckSummary, recheck_archive
 from oneleader.report.changes import is_authentic
 from oneleader.report.checker import read_violation
-from oneleader.report.claims import HASH_DIGITS, list_findings
+from oneleader.report.claims import HASH_DIGITS
 from oneleader.report.earlier.built_in_specs import is_released_text
 from oneleader.report.earlier.corrections import list_corrections
 from oneleader.report.earlier.errata import CERTIFICATE, Erratum, find_errata, list_changed_parts
@@ -55,6 +55,7 @@ from oneleader.report.verify import (
     find_evident_faults,
     parse_report,
 )
+from oneleader.report.violations import list_findings
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.spec.analysis.exclusion import find_standard_exclusion, omit_standard_exclusion
 from oneleader.spec.builtin import name_spec

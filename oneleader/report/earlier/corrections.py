@@ -3,11 +3,11 @@
 from collections.abc import Iterator
 
 from oneleader.modelcheck.fault_tolerance.excuses import list_excuses
-from oneleader.report.claims import disclaim_full_links
 from oneleader.report.earlier.first_leader import NO_LEADER, starts_with_leader
 from oneleader.report.earlier.formats import FIRST_FORMAT_WITH_ENVIRONMENT
 from oneleader.report.earlier.weaker_results import FULL_LINK
 from oneleader.report.evidence import Evidence
+from oneleader.report.limits import disclaim_full_links
 from oneleader.report.model import Report, Statement
 from oneleader.report.wording import load_wording
 

@@ -2,8 +2,8 @@
 
 from msgspec.structs import replace
 
-from oneleader.report.claims import STATED_EXCLUSIVITY, disclaim_unstated_exclusivity
 from oneleader.report.edit import REDEFINED, REWRITTEN, find_changed_properties
+from oneleader.report.limits import STATED_EXCLUSIVITY, disclaim_unstated_exclusivity
 from oneleader.report.model import Report, get_kind, state
 from oneleader.report.phrases import quote_names
 from oneleader.report.wording import Wording

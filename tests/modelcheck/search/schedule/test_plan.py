@@ -14,8 +14,8 @@ from oneleader.modelcheck.render.verdict_schema import VerdictFile
 from oneleader.modelcheck.search.schedule.stages import liveness
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.report.applicability import Cluster, find_status, is_tested
-from oneleader.report.claims import list_exclusions
 from oneleader.report.evidence import Evidence
+from oneleader.report.limits import list_exclusions
 from oneleader.report.model import ClaimStatus
 from tests.compiler import needs_compiler
 from tests.golden import assert_golden
