@@ -82,5 +82,5 @@ def test_report_has_a_proof_that_verifies(spec, tmp_path):
     report = tmp_path / "report.html"
     assert run_cli("report", spec, "--out", report).returncode == HOLDS
     claims = parse_report(report.read_text(encoding="utf-8")).report.claims
-    assert claims[0].text.values["claim"].kind == "claim.proved"
+    assert claims[0].standing.value == "proved"
     assert run_cli("report", "--check", report).returncode == HOLDS

@@ -19,7 +19,7 @@ from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.schedule.attempts import describe_evidence
 from oneleader.modelcheck.search.schedule.evidence import Evidence
 from oneleader.modelcheck.search.schedule.tasks import LivenessStage, Plan, Round, SafetyStage, Stage, Task
-from oneleader.spec.protocol import Property
+from oneleader.spec.protocol import Check, Property
 
 REQUIRED_SHARE, OPTIONAL_SHARE = 0.85, 0.4
 """The shares of the remaining time for a question on which the verdict depends, and for any other."""
@@ -35,16 +35,30 @@ def is_large(sizes: tuple[int, ...], declared: Iterable[tuple[int, ...]]) -> boo
 class TimeLimit:
     """The moment at which the work on a report ends. `unfinished` names the questions that it leaves out.
 
-    However long the proof takes, the later work gets `reserve` seconds.
+    However long the proof takes, the later work gets `reserve` seconds. Unless the limit `ends_required` work,
+    it leaves out only the questions on which the verdict does not depend.
     """
 
-    def __init__(self, deadline: float = math.inf, unfinished: Iterable[str] = (), reserve: float = 0.0) -> None:
+    def __init__(
+        self,
+        deadline: float = math.inf,
+        unfinished: Iterable[str] = (),
+        reserve: float = 0.0,
+        *,
+        ends_required: bool = True,
+    ) -> None:
         self._deadline = deadline
         self._reserve = reserve
+        self._ends_required = ends_required
         self.unfinished = set(unfinished)
 
     def grant_reserve(self) -> None:
         self._deadline = max(self._deadline, time.monotonic() + self._reserve)
+
+    def has_cut(self, checks: Iterable[Check]) -> bool:
+        """Return whether a question of one of the checks is left out."""
+        prefixes = tuple(f"{check.name}, model " for check in checks)
+        return any(question.startswith(prefixes) for question in self.unfinished)
 
     def attempt[T](
         self, question: str, work: Callable[[RunContext], T], run: RunContext, share: float = OPTIONAL_SHARE
@@ -94,7 +108,10 @@ class TimeLimit:
         if claim is None and task.entry.is_proved:
             return attempt(options)  # This is only a brief search for witnesses.
         is_optional = claim is not None and is_large(task.model.sizes, list_sizes(task.request.protocol.checks))
-        deadline = self._find_end(OPTIONAL_SHARE if is_optional or task.model.for_proofs else REQUIRED_SHARE)
+        is_optional = is_optional or task.model.for_proofs
+        if not is_optional and not self._ends_required:
+            return attempt(options)
+        deadline = self._find_end(OPTIONAL_SHARE if is_optional else REQUIRED_SHARE)
         if time.monotonic() < deadline:
             evidence = None
             with suppress(OutOfTimeError):

@@ -12,8 +12,12 @@ from oneleader.modelcheck.evidence.facts import Method, Refuted, state_run
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.liveness.timely.deadlines import find_missed_deadline
 from oneleader.modelcheck.liveness.timely.stalls import find_stalls
+from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.random_runs import timely_runs
+from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope, plan_timely_runs
+from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.spec.protocol import Property, Protocol
 
 
@@ -53,6 +57,15 @@ TIMELY_FINDINGS = Plan((Strategy("", _seek_findings),), conclude=_enter_failures
 """It leaves the results with a condition or a run in `Inquiry.timely`, and none if it runs out of time."""
 OUTAGES = replace(TIMELY_FINDINGS, steps=(Strategy("", _measure_outages),))
 """It leaves all results there, with the times that they have measured."""
+
+
+def measure_failovers(protocol: Protocol, sizes: tuple[int, ...], given: Beginning, pace: Pace) -> tuple[int, ...]:
+    """Return the milliseconds that failovers of generated nodes take in one cluster, unless some have no end."""
+    from oneleader.modelcheck.liveness.timely.node_failovers import measure_node_failovers
+
+    for target in plan_timely_runs(protocol, protocol.checks, WalkScope(sizes=(sizes,)), Options(pace=pace)):
+        return measure_node_failovers(replace(target.model, given=given or target.model.given))
+    return ()
 
 
 class PacedResult(NamedTuple):

@@ -26,15 +26,18 @@ from oneleader.report.archive import ENDING
 from oneleader.report.assumptions import define_terms, describe_trusted_base, list_assumptions
 from oneleader.report.changes import build_changes_section
 from oneleader.report.checks import build_check_section
-from oneleader.report.claims import build_claims, has_safety_claim
+from oneleader.report.claims import has_safety_claim, list_claims
 from oneleader.report.clauses import ClauseJustification
 from oneleader.report.collect import CertificateArchive, ReportInputs, build_trace_section
 from oneleader.report.crashes import evaluate_crashes
 from oneleader.report.deployment import build_deployment_section, disclaim_settings
-from oneleader.report.edit import build_edit_section, choose_purpose
+from oneleader.report.edit import build_edit_section, choose_purpose, disclaim_inherited
 from oneleader.report.environment import build_environment_section, format_options
 from oneleader.report.evidence import Evidence, require_coverage
+from oneleader.report.findings import list_findings
+from oneleader.report.grading import list_columns
 from oneleader.report.guarantees import find_failover, list_lease_terms, list_runtime_assumptions
+from oneleader.report.layout import choose_layout
 from oneleader.report.limits import list_exclusions
 from oneleader.report.losses import list_losses
 from oneleader.report.model import (
@@ -53,8 +56,9 @@ from oneleader.report.model import (
     state,
 )
 from oneleader.report.mutations import ORDER, MutationResults, convert_mutant
+from oneleader.report.opening import add_opening, read_grading
 from oneleader.report.optional_sections import Extras, build_comparison_section, build_simulation_section
-from oneleader.report.overview import build_overview, list_columns
+from oneleader.report.promises import list_promises
 from oneleader.report.proofs import build_proof_sections
 from oneleader.report.properties import list_property_results
 from oneleader.report.scenario import build_scenario_section
@@ -113,7 +117,7 @@ def report_of(
         tolerance = build_tolerance_section(evidence, crashes, excuses)
     premises = [premise for verdict in evidence.verdicts for premise in verdict.unmet_premises]
     edit = build_edit_section(evidence, changes, properties, version, premises)
-    own = () if edit is None or changes is None else [claim.name for claim in edit.claims]
+    cluster = evidence.subject.cluster if scope.prefers_deployed_sizes() else None
     report = Report(
         format=FORMAT,
         definitions=define_terms(protocol),
@@ -127,11 +131,11 @@ def report_of(
             sha256=source.sha256,
             text=source.text,
         ),
-        claims=build_claims(evidence, table, version),
-        not_claimed=(*disclaim_settings(deployment), *list_exclusions(evidence)),
+        claims=list_claims(evidence, table, version),
+        not_claimed=(*disclaim_settings(deployment), *disclaim_inherited(edit), *list_exclusions(evidence)),
         properties=properties,
         assumptions=(*list_assumptions(protocol), *list_runtime_assumptions(evidence)),
-        lease_terms=tuple(list_lease_terms(evidence, find_failover(evidence, extras.comparison))),
+        lease_terms=tuple(list_lease_terms(evidence, find_failover(evidence, extras.comparison, cluster))),
         rests_on=tuple(describe_trusted_base(evidence)),
         checks=tuple(map(build_check_section, evidence.verdicts)),
         proofs=() if inputs.certified is None else tuple(_build_proofs(inputs, inputs.certified)),
@@ -155,11 +159,14 @@ def report_of(
         losses=tuple(losses.values()),
         violation=msgspec.UNSET if inputs.violation is None else inputs.violation.text,
         unfinished=tuple(sorted(inputs.limit.unfinished)) or msgspec.UNSET,
-        table=tuple(convert_table(table, list_columns(table))),
-        overview=build_overview(table, own),
+        table=tuple(convert_table(table, list_columns(protocol, table.sizes))),
+        findings=list_findings(evidence, table, is_out_of_time=inputs.limit.has_cut(protocol.checks)),
+        nodes=author.nodes,
+        promises=tuple(list_promises(evidence)),
         environment=build_environment_section(evidence.subject, extras.comparison, impossible.get(COMPARISON, "")),
     )
-    return report, table
+    grading = read_grading(report, protocol, evidence.deployed)
+    return add_opening(report, grading, choose_layout(grading), version), table
 
 
 def _list_tool_versions(extras: Extras) -> Iterator[str]:
@@ -283,6 +290,8 @@ def _list_commands(
     flags = [word for part in PARTS if part in wanted for word in ("--with", part)]
     if author.baseline is not None:
         flags += ("--baseline", author.baseline.name if author.baseline.is_built_in else "BASELINE")
+    if author.nodes:
+        flags += ("--nodes", ",".join(str(count or "any") for count in author.nodes))
     flags += ("--config", "CONFIG") if author.settings is not None else ()
     if author.environment is not None:
         flags += format_options(author.environment)

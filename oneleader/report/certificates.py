@@ -38,6 +38,7 @@ from oneleader.modelcheck.proof.trusted.recovery.schedule import find_unsupporte
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import TITLES
 from oneleader.modelcheck.proof.trusted.scope import ANY, Assumptions, expand_size
+from oneleader.modelcheck.search.known_specs import is_known_to_pass
 from oneleader.report.archive import InvalidArchiveError, pack_directory, unpack
 from oneleader.report.checker import read_violation
 from oneleader.report.collect import CertificateArchive, Certify, ProverResult, ProverViolation
@@ -144,7 +145,7 @@ def start_certificate(
 ) -> Iterator[Certify]:
     """Provide `build_certificate` for a spec, and note in the `limit` if the `deadline` ends it.
 
-    If an earlier command has proved the spec, or time is short, the work starts on a free core.
+    If the spec is built in or was proved before, or if time is short, the work starts on a free core.
     """
 
     def build(own: ProofListener, within: RunContext) -> _TimedResult:
@@ -168,7 +169,7 @@ def start_certificate(
             limit.unfinished.add(PROOF)
         return timed.result
 
-    is_ahead = deadline < math.inf or bool(_list_known_sizes(protocol, options, run))
+    is_ahead = deadline < math.inf or is_known_to_pass(protocol) or bool(_list_known_sizes(protocol, options, run))
     with start_on_free_core(build_ahead, run, unwinds=True) if is_ahead else nullcontext() as job:
         yield finish
 

@@ -5,7 +5,6 @@ Each claim states what was proved or checked, for which sizes, under which netwo
 
 from collections.abc import Iterable, Iterator
 from itertools import groupby
-from typing import assert_never
 
 from oneleader.modelcheck.evidence.facts import Proved
 from oneleader.modelcheck.evidence.table import Answer, Table
@@ -20,10 +19,9 @@ from oneleader.modelcheck.semantics.properties import (
     ONE_LEADER_PER_TOKEN,
 )
 from oneleader.report.applicability import list_holding_names
-from oneleader.report.evidence import UNCOVERED, Evidence
+from oneleader.report.evidence import Evidence
 from oneleader.report.guarantees import claim_exclusivity, claim_rejoining, is_exclusivity_deployed
-from oneleader.report.model import ClaimStatus, QuotableClaim, Statement, state
-from oneleader.report.overview import title_row
+from oneleader.report.model import ClaimStatus, QuotableClaim, Statement, has_claim, state
 from oneleader.report.phrases import (
     describe_bounded_sizes,
     describe_environment,
@@ -48,45 +46,25 @@ from oneleader.spec.environment import (
 from oneleader.spec.formatting.show import show
 from oneleader.spec.protocol import IN_EVERY_STATE, FaultKind, PropertyKind, Protocol
 
+SAFETY_CLAIMS = ("claim.proved", "claim.checked", "claim.exhausted")
+"""The claims about the spec's own safety, which the first screen states unless the spec is violated."""
 HASH_DIGITS = 12
 """The number of hex digits of the spec's hash that a claim quotes. The report has the full hash."""
 
 
-def build_claims(evidence: Evidence, table: Table, version: str) -> tuple[QuotableClaim, ...]:
-    """Return the claims. The first is the one to quote, so it states the table's answer."""
+def list_claims(evidence: Evidence, table: Table, version: str) -> tuple[QuotableClaim, ...]:
+    """Return the claims apart from the one that the findings give. If the spec is violated, the first says so."""
     claims = state_results(evidence, version)
-    match table.answer:
-        case Answer.VIOLATED if not claims or claims[0].standing is not ClaimStatus.REFUTED:
-            standing, text = ClaimStatus.REFUTED, state("claim.failed", reason=table.violations[0].reason)
-        case Answer.UNKNOWN:
-            standing, text = ClaimStatus.UNKNOWN, _describe_open_cells(evidence.protocol, table)
-        case Answer.HOLDS if not has_safety_claim(evidence):
-            standing, text = ClaimStatus.CHECKED, _describe_passed_checks(evidence)
-        case Answer.VIOLATED | Answer.HOLDS:
-            return claims
-        case _:
-            assert_never(table.answer)
-    return (stamp_claim(evidence.protocol, standing, text, version), *claims)
+    if table.answer is not Answer.VIOLATED:
+        return tuple(claim for claim in claims if not has_claim(claim.text, *SAFETY_CLAIMS))
+    if claims and claims[0].standing is ClaimStatus.REFUTED:
+        return claims
+    text = state("claim.failed", reason=table.violations[0].reason)
+    return (stamp_claim(evidence.protocol, ClaimStatus.REFUTED, text, version), *claims)
 
 
 def has_safety_claim(evidence: Evidence) -> bool:
     return any((*_describe_proofs(evidence), *_describe_checks(evidence)))
-
-
-def _describe_open_cells(protocol: Protocol, table: Table) -> Statement:
-    cells = [cell for cell in table.cells if cell.is_open]
-    if not cells:
-        is_uncovered = table.unfinished == (UNCOVERED,)
-        return state("claim.uncovered") if is_uncovered else state("claim.unknown", protocol=protocol.name)
-    names = list(dict.fromkeys(cell.name for cell in cells))
-    properties = tuple(map(title_row, names)) if len(names) <= 3 else (state("count.properties", count=len(names)),)
-    sizes = describe_sizes(protocol, list(dict.fromkeys(cell.size for cell in cells)))
-    return state("claim.open", properties=properties, sizes=sizes)
-
-
-def _describe_passed_checks(evidence: Evidence) -> Statement:
-    sizes = describe_bounded_sizes(evidence.protocol, evidence.explorations)
-    return state("claim.passed", sizes=sizes, protocol=evidence.protocol.name)
 
 
 def state_results(evidence: Evidence, version: str) -> tuple[QuotableClaim, ...]:

@@ -7,6 +7,7 @@ from oneleader.modelcheck.search.verdict import Result, UnmetPremise, collect_ne
 from oneleader.report.claims import describe_proof_environment, stamp_claim
 from oneleader.report.evidence import Evidence
 from oneleader.report.example_runs import Purpose
+from oneleader.report.grading import name_described
 from oneleader.report.limits import disclaim_full_links, disclaim_idle_inputs
 from oneleader.report.model import (
     ChangesSection,
@@ -77,9 +78,7 @@ def build_edit_section(
 
 def _build_claim(evidence: Evidence, row: PropertyRow, unmet: UnmetPremise | None, version: str) -> OwnClaim:
     standing, grade = GRADES[row.answer]
-    # An unpaired backtick would swap code and prose in the rest of the claim.
-    description = row.called.replace("`", "'") if row.called.count("`") % 2 else row.called
-    subject = state("edit.described", description=description, name=row.name) if description else f"`{row.name}`"
+    subject = name_described(row.name, row.called)
     scope = row.where
     if standing.holds and (environment := _describe_environment(evidence, row)):
         scope = state("list.commas", items=(scope, environment))
@@ -169,6 +168,13 @@ def _describe_inherited(protocol: Protocol, changes: ChangesSection) -> Iterator
         yield state("edit.removed", names=quote_names(map(_name_declaration, removed)))
     if find_changes("leader", old, new):
         yield state("edit.leader")
+
+
+def disclaim_inherited(edit: EditSection | None) -> Iterator[Statement]:
+    """Yield what the baseline claims and the edit may not. No tool decides whether a new formula is weaker."""
+    for change in () if edit is None else edit.inherited:
+        assert isinstance(change, Statement)
+        yield Statement(kind=change.kind.replace("edit.", "not_claimed."), values=change.values)
 
 
 def _name_declaration(title: str) -> str:

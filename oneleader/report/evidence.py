@@ -24,6 +24,7 @@ from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.pace import Pace
 from oneleader.modelcheck.semantics.properties import STANDARD_TEXTS
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.report.deployed_sizes import DeployedSizes
 from oneleader.report.model import Coverage, DeploymentSection, Environment
 from oneleader.report.node_settings import Deployment
 from oneleader.report.phrases import Sizes
@@ -84,6 +85,7 @@ class Evidence:
         environment: The deployment that the author has described, if any.
         pace: The delays and the settings with which deadlines were tested and outages were measured.
         timely: The results of the timely runs.
+        deployed: The sizes whose results decide the grade of a property.
         needs_all_liveness: Whether a liveness search that a limit has ended leaves the verdict open for every size.
         needs_vacuity_test: Whether a check that may be vacuous leaves the verdict open even if the spec is proved.
     """
@@ -107,6 +109,7 @@ class Evidence:
     environment: Environment | None = None
     pace: Pace = Pace()
     timely: tuple[TimelyResult, ...] = ()
+    deployed: DeployedSizes = DeployedSizes()
     needs_all_liveness: bool = False
     needs_vacuity_test: bool = True
 
@@ -163,7 +166,7 @@ class Evidence:
     @cached_property
     def table(self) -> Table:
         """The table, which requires an answer from each check that was run. A proof is optional."""
-        return self.ledger.tabulate(WITHIN_BOUNDS)
+        return self.deployed.excuse_others(self.ledger.tabulate(WITHIN_BOUNDS))
 
     @cached_property
     def contradicted(self) -> tuple[Refuted, ...]:

@@ -2,8 +2,10 @@
 
 import math
 from collections.abc import Iterator
+from statistics import median_low
 from typing import TYPE_CHECKING
 
+from oneleader.modelcheck.decide.timely_plans import measure_failovers
 from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.render.outages import format_time
@@ -19,6 +21,7 @@ from oneleader.report.phrases import (
     format_percent,
     name_leadership,
 )
+from oneleader.report.subject import Cluster
 from oneleader.runtime.configuration.lease_terms import DEFAULT_CLEANUP_SECONDS, DEFAULT_CLOCK_DRIFT, LeaseTerms
 from oneleader.spec.analysis.renewal import find_heartbeat_timer
 from oneleader.spec.protocol import Fault, FaultKind
@@ -61,8 +64,10 @@ def claim_rejoining(evidence: Evidence) -> Iterator[Statement]:
         yield state(kind, sizes=_describe_sizes(evidence, Guarantee.REJOIN), **name_leadership(evidence.protocol))
 
 
-def find_failover(evidence: Evidence, comparison: Comparison | None) -> Statement | None:
-    """State the median failover of generated nodes, from the most faithful simulation that the report has."""
+def find_failover(
+    evidence: Evidence, comparison: Comparison | None, cluster: Cluster | None = None
+) -> Statement | None:
+    """State the median failover of generated nodes, from the most faithful simulation of the author's `cluster`."""
     if comparison is not None and not comparison.is_stopped:
         from oneleader.sizing.compare.number_format import format_rough_time
 
@@ -75,8 +80,14 @@ def find_failover(evidence: Evidence, comparison: Comparison | None) -> Statemen
             return state("lease.unsuited", median=figure) if is_unsuited else figure
     for figures in summarize_outages(evidence.timely)[:1]:
         if figures.node_failover is not None:
-            sizes, runs = describe_sizes(evidence.protocol, [figures.sizes]), len(figures.node_failovers)
-            return state("lease.median", time=format_time(figures.node_failover), runs=runs, sizes=sizes)
+            sizes = figures.sizes
+            times = figures.node_failovers
+            if cluster is not None and (cluster.counts != sizes or cluster.given):
+                sizes = cluster.counts
+                times = measure_failovers(evidence.protocol, sizes, cluster.given, evidence.pace)
+            if times:
+                where = describe_sizes(evidence.protocol, [sizes])
+                return state("lease.median", time=format_time(median_low(times)), runs=len(times), sizes=where)
     return None
 
 

@@ -28,6 +28,7 @@ from oneleader.report.model import (
     Report,
     StepDuration,
     Text,
+    has_claim,
 )
 from oneleader.report.phrases import as_seen
 from oneleader.report.properties import INVARIANT, PROVED, group_properties
@@ -68,9 +69,11 @@ def render_page(
     page_template, times_template = _compile_templates(msgspec.json.encode(wording))
     times = times_template.render(times=measured, unfolded=unfolded, data=_embed_json(list(measured)))
     data = _embed_json(report)
+    node_claim = find_node_claim(report)
     report = wording.apply(report)
     return page_template.render(
         report=report,
+        node_claim=node_claim,
         certificate=_to_data_url("application/x-xz", certificate) if certificate else "",
         spec=_to_data_url("text/plain;charset=utf-8", report.spec.text.encode()),
         never=_find_uncovered_lines(report),
@@ -83,6 +86,15 @@ def render_page(
         wording=_embed_json(wording),
         times=Markup(times),
     )
+
+
+def find_node_claim(report: Report) -> int | None:
+    """Return the position of the claim about one leader at a time, if it belongs right after the claim to quote."""
+    deployment = report.deployment
+    if report.standing is ClaimStatus.REFUTED or (deployment is not None and deployment.settings.exclusive is False):
+        return None
+    later = enumerate(report.claims[1:], 1)
+    return next((index for index, claim in later if has_claim(claim.text, "claim.exclusive")), None)
 
 
 def label_spec(name: str, wording: Wording) -> str:

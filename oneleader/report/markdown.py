@@ -5,10 +5,11 @@ Text from a spec is escaped, so that it is never interpreted as Markdown or HTML
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import groupby
 from typing import assert_never
 
 from oneleader.modelcheck.search.verdict import STANDARD
-from oneleader.report.html import label_spec, title_property
+from oneleader.report.html import find_node_claim, label_spec, title_property
 from oneleader.report.model import (
     ChangesSection,
     EnvironmentSection,
@@ -49,22 +50,15 @@ def _render_lines(report: Report, measured: Sequence[StepDuration]) -> Iterator[
     yield ""
     yield f"Written by {escape_text(report.made_by)}"
     yield ""
-    if report.edit is not None:
-        yield from (" ".join(map(escape_sentence, (report.edit.basis, *report.edit.inherited))), "")
-    yield from _render_overview(report.overview)
-    yield from (f"> {escape_sentence(report.claims[0].text)}", "", "**Assumptions**", "")
-    yield from (f"- **{escape_text(item.about)}**: {escape_sentence(item.text)}" for item in report.assumptions)
-    yield from ("", "**Not claimed**", "")
-    yield from (f"- {escape_sentence(line)}" for line in report.not_claimed)
-    yield ""
+    yield from _render_opening(report, report.overview)
     if report.edit is not None and report.edit.claims:
         yield from ("**The author's properties**", "")
         for own in report.edit.claims:
             formula = format_inline_code(load_wording().format(own.formula))
             yield from (f"> {escape_sentence(own.claim.text)}", "", f"This result is about the formula {formula}.", "")
-    if report.claims[1:]:
+    if further := [claim for index, claim in enumerate(report.claims) if index not in (0, find_node_claim(report))]:
         yield from ("**Further claims**", "")
-        yield from (line for claim in report.claims[1:] for line in (f"> {escape_sentence(claim.text)}", ""))
+        yield from (line for claim in further for line in (f"> {escape_sentence(claim.text)}", ""))
     yield from (
         f"- **{escape_text(term.about)}**: {escape_sentence(term.text)}"
         for term in (*report.lease_terms, *report.definitions)
@@ -123,16 +117,34 @@ def _render_lines(report: Report, measured: Sequence[StepDuration]) -> Iterator[
         yield f"Searches, proofs and other timed steps took {total:.1f} s. The command also does untimed work."
 
 
-def _render_overview(overview: Overview) -> Iterator[str]:
-    def format_title(row: OverviewRow) -> str:
-        conditions = "; ".join(map(escape_sentence, row.conditions))
-        title = f"**Added:** {escape_sentence(row.title)}" if row.is_own else escape_sentence(row.title)
-        return f"{title} ({conditions})" if conditions else title
-
+def _render_opening(report: Report, overview: Overview) -> Iterator[str]:
     yield from (escape_sentence(overview.headline), "")
+    if report.edit is not None:
+        yield from (escape_sentence(report.edit.basis), "")
+    yield from (f"> {escape_sentence(report.claims[0].text)}", "")
+    if (index := find_node_claim(report)) is not None:
+        yield from (f"> {escape_sentence(report.claims[index].text)}", "")
+    yield from _render_overview(overview, is_edit=report.changes is not None)
+    yield from ("**Not claimed**", "", *(f"- {escape_sentence(line)}" for line in report.not_claimed), "")
+    yield from ("**Assumptions**", "")
+    yield from (f"- **{escape_text(item.about)}**: {escape_sentence(item.text)}" for item in report.assumptions)
+    yield ""
+    if report.promises:
+        yield from ("**What the application must promise**", "")
+        for call, promises in groupby(report.promises, lambda promise: promise.about):
+            yield f"- {format_inline_code(call)}: {' '.join(escape_sentence(promise.text) for promise in promises)}"
+        yield ""
+
+
+def _render_overview(overview: Overview, *, is_edit: bool) -> Iterator[str]:
+    def format_title(row: OverviewRow) -> str:
+        notes = "; ".join(escape_sentence(note) for note in (*row.conditions, row.bounds) if note)
+        title = f"**Added:** {escape_sentence(row.title)}" if row.is_own and is_edit else escape_sentence(row.title)
+        return f"{title} ({notes})" if notes else title
+
     rows = ((format_title(row), *map(escape_text, row.marks)) for row in overview.rows)
     yield from _render_table(("property", *overview.columns), rows)
-    yield from (load_wording().label("overview", "legend"), "")
+    yield from (escape_sentence(overview.legend), "")
 
 
 def _render_design(report: Report) -> Iterator[str]:

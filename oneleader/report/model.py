@@ -5,6 +5,7 @@ from typing import Annotated, Final, Literal
 
 import msgspec
 
+from oneleader.modelcheck.evidence.table import Mark
 from oneleader.modelcheck.render.table_json import RowPart
 from oneleader.tools.explorer.schema import Run
 
@@ -34,6 +35,11 @@ def state(kind: str, /, **values: Text | int | tuple[Text | int, ...]) -> Statem
 def get_kind(value: object) -> str:
     """Return the kind of a statement, or an empty string for any other value."""
     return value.kind if isinstance(value, Statement) else ""
+
+
+def has_claim(text: object, *kinds: str) -> bool:
+    """Return whether a statement has one of some kinds, or only adds conditions or a stamp to such a claim."""
+    return isinstance(text, Statement) and (text.kind in kinds or has_claim(text.values.get("claim"), *kinds))
 
 
 class ClaimStatus(Enum):
@@ -72,22 +78,75 @@ class PropertyRow(Part, frozen=True):
     remark: Text
 
 
+class Cause(Enum):
+    """What has kept a search from deciding a property."""
+
+    TIME = "time"
+    MEMORY = "memory"
+    BOUNDS = "bounds"
+
+
+class Limit(Part, frozen=True):
+    """What restricts a search: its `founders` unless all nodes are, and the `bounds` if it has reached one."""
+
+    founders: Text
+    bounds: str
+
+
+class Finding(Part, frozen=True, kw_only=True, omit_defaults=True):
+    """What the facts of the ledger establish about one property with one size.
+
+    Attributes:
+        size: The number of processes of each type, or None for any number. It is empty for work without a cell.
+        is_open: Whether the verdict is unknown because of it.
+        limits: Those of each search behind it.
+        environment: The network and the faults.
+        conditions: What the mark depends on.
+        caveats: What a claim must add if it is quoted without the rest of the report.
+    """
+
+    name: str
+    size: tuple[int | None, ...]
+    mark: Mark
+    is_open: bool = False
+    cause: Cause | None = None
+    limits: tuple[Limit, ...] = ()
+    environment: Text = ""
+    conditions: tuple[Text, ...] = ()
+    caveats: tuple[Text, ...] = ()
+
+
+class Layout(Part, frozen=True):
+    """The properties in each row of the overview, and those in the claim to quote."""
+
+    rows: tuple[tuple[str, ...], ...]
+    quoted: tuple[str, ...]
+
+
 class OverviewRow(Part, frozen=True):
-    """Properties that have the same marks and conditions. The `conditions` are in the words of the model checker."""
+    """One property, or several with their weakest marks. `bounds` is empty if the whole table has the same."""
 
     title: Text
     is_own: bool
     marks: tuple[str, ...]
     conditions: tuple[Text, ...]
+    bounds: Text = ""
 
 
 class Overview(Part, frozen=True):
-    """The table of properties against cluster sizes, as the report shows it first. `answer` is its verdict."""
+    """The table of properties against cluster sizes, as the report shows it first.
+
+    `answer` is its verdict, and `doubts` say why that is unknown. The first `deployed_columns` decide each grade.
+    """
 
     answer: str
     headline: Text
     columns: tuple[Text, ...]
     rows: tuple[OverviewRow, ...]
+    legend: Text = ""
+    deployed_columns: int = 0
+    doubts: tuple[Text, ...] = ()
+    layout: Layout | None = None
 
 
 class Fact(Part, frozen=True):
@@ -296,6 +355,7 @@ class AuthorInputs(Part, frozen=True):
     settings: NodeSettings | None = None
     notes: tuple[str, ...] = ()
     environment: Environment | None = None
+    nodes: tuple[int | None, ...] = ()
 
 
 NO_INPUTS: Final = AuthorInputs()
@@ -498,6 +558,12 @@ class Report(Part, frozen=True, kw_only=True):
     """The table of properties against cluster sizes, in the form that `check --json` has."""
     overview: Overview | None = None
     environment: EnvironmentSection | None = None
+    findings: tuple[Finding, ...] = ()
+    """The facts from which the overview and the claim to quote are derived."""
+    nodes: tuple[Annotated[int, msgspec.Meta(ge=1)] | None, ...] = ()
+    """The sizes of `--nodes`. None stands for any number."""
+    promises: tuple[Fact, ...] = ()
+    """What the application must promise about each input."""
 
     @property
     def author_inputs(self) -> AuthorInputs:
@@ -506,6 +572,7 @@ class Report(Part, frozen=True, kw_only=True):
             settings=None if self.deployment is None else self.deployment.settings,
             notes=self.notes,
             environment=None if self.environment is None else self.environment.stated,
+            nodes=self.nodes,
         )
 
     @property

@@ -1,100 +1,122 @@
-"""Condense the table of properties against cluster sizes into the few rows with which a report starts."""
+"""Derive a report's first table from its findings. Whatever the layout, a row says no more than they do."""
 
-from collections import Counter
-from collections.abc import Collection, Sequence
+from collections.abc import Iterator, Sequence
 
-from oneleader.modelcheck.evidence.facts import Size
-from oneleader.modelcheck.evidence.table import NO_DEAD_CODE, Mark, Table
+from oneleader.modelcheck.evidence.table import NO_DEAD_CODE, Answer, Mark
+from oneleader.modelcheck.render.labels import name_property
 from oneleader.modelcheck.render.verdict_table import NOT_CHECKED
-from oneleader.modelcheck.semantics.properties import FAILURE
-from oneleader.report.evidence import NODE_FOLLOWS_SPEC, SOMEBODY_LEADS, UNCOVERED
-from oneleader.report.model import Overview, OverviewRow, Text, state
-from oneleader.report.phrases import describe_sizes, join_statements
-from oneleader.spec.protocol import PropertyKind, Protocol
+from oneleader.report.evidence import STANDARD_NAMES
+from oneleader.report.grading import Grading, group_by_limit, list_distinct, title_row
+from oneleader.report.model import Finding, Layout, Overview, OverviewRow, Statement, Text, state
+from oneleader.report.phrases import describe_sizes, join_statements, name_leadership, pair_backticks
+from oneleader.report.quotation import explain_open_answer
 
-MAX_NAMES = 5
-"""The most properties that a row names. The section on the properties lists all of them."""
-TITLED = (FAILURE, SOMEBODY_LEADS, NO_DEAD_CODE, NODE_FOLLOWS_SPEC)
+HEADLINE_ORDER = (Mark.PROVED, Mark.CHECKED, Mark.TESTED, Mark.UNKNOWN)
 
 
-def list_columns(table: Table) -> list[Size]:
-    """Return the sizes of the table, and those of any check that has not filled a cell."""
-    declared = (sizes for check in table.protocol.checks for row in check.rows for sizes in row.sizes)
-    sizes: set[Size] = {*table.sizes, *declared}
-    return sorted(sizes, key=lambda size: (None in size, sum(filter(None, size)), [n or 0 for n in size]))
-
-
-def list_claims(table: Table) -> list[str]:
-    """Return the rows that a reader asks about, which are not the tests for vacuity that have passed."""
-    sanity = {SOMEBODY_LEADS, *_list_names(table.protocol, PropertyKind.REACHABLE)}
-    failed = {cell.name for cell in table.cells if cell.is_open or cell.mark is Mark.VIOLATED}
-    return [name for name in table.names if name not in sanity or name in failed]
-
-
-def build_overview(table: Table, own: Collection[str] = ()) -> Overview:
-    """Return the overview. Violations come first, and then the author's `own` properties."""
-    columns, claims = list_columns(table), list_claims(table)
-    invariants = _list_names(table.protocol, PropertyKind.INVARIANT)
-    groups: dict[tuple[bool, tuple[str, ...], tuple[tuple[str, ...], ...]], list[str]] = {}
-    ranked = sorted(claims, key=lambda name: (table.grade(name) is not Mark.VIOLATED, name not in own))
-    for name in ranked:
-        cells = [table.get_cell(name, size) for size in columns]
-        marks = tuple(NOT_CHECKED if cell is None else cell.mark.value for cell in cells)
-        conditions = tuple(() if cell is None else cell.conditions for cell in cells)
-        groups.setdefault((name in own, marks, conditions), []).append(name)
+def build_overview(grading: Grading, layout: Layout) -> Overview:
+    bounds = [_describe_bounds(grading, names) for names in layout.rows]
+    distinct = list_distinct(filter(None, bounds))
+    is_shared = len(distinct) == 1
     rows = (
-        OverviewRow(
-            title=_name_group(names, invariants),
-            is_own=is_own,
-            marks=marks,
-            conditions=_list_conditions(table, names[0]),
-        )
-        for (is_own, marks, _), names in groups.items()
+        _build_row(grading, names, "" if is_shared or not own else state("overview.checked_row", bounds=own))
+        for names, own in zip(layout.rows, bounds, strict=True)
     )
     return Overview(
-        answer=table.answer.value,
-        headline=_count_marks(table, claims),
-        columns=tuple(describe_sizes(table.protocol, [size]) for size in columns),
+        answer=grading.answer.value,
+        headline=_name_violations(grading) if grading.answer is Answer.VIOLATED else _count_marks(grading),
+        columns=tuple(describe_sizes(grading.protocol, [size]) for size in grading.columns),
         rows=tuple(rows),
+        legend=state("overview.legend", bounds=distinct[0] if is_shared else state("overview.own_bounds")),
+        deployed_columns=len(grading.deployed.select(grading.columns)),
+        doubts=tuple(explain_open_answer(grading)),
+        layout=layout,
     )
 
 
-def title_row(name: str) -> Text:
-    return state(f"title.{name}") if name in TITLED else f"`{name}`"
-
-
-def _list_names(protocol: Protocol, kind: PropertyKind) -> list[str]:
-    return [claim.name for claim in protocol.properties if claim.kind is kind]
-
-
-def _list_conditions(table: Table, name: str) -> tuple[Text, ...]:
-    """Return each condition of a property, with its sizes unless it applies to all of them."""
-    cells = table.get_row(name)
-    conditions: list[Text] = []
-    for text in dict.fromkeys(text for cell in cells for text in cell.conditions):
-        sizes = [cell.size for cell in cells if text in cell.conditions]
-        where = describe_sizes(table.protocol, sizes)
-        conditions.append(text if len(sizes) == len(cells) else state("overview.condition", sizes=where, text=text))
-    return tuple(conditions)
-
-
-def _name_group(names: Sequence[str], invariants: Collection[str]) -> Text:
-    """Name the first properties, starting with one leader. Invariants mostly serve a proof, so they come last."""
-    ordered = sorted(names, key=lambda name: (name in invariants, not name.startswith("one_leader_")))
-    count = len(names) if len(names) <= MAX_NAMES + 1 else MAX_NAMES
-    titles = list(map(title_row, ordered[:count]))
-    if others := len(names) - count:
-        return state("overview.more", names=tuple(titles), count=others)
-    return join_statements("commas", titles)
-
-
-def _count_marks(table: Table, names: Sequence[str]) -> Text:
-    """Count the properties with each mark. A failure comes first, and otherwise the best evidence."""
-    counts = Counter(map(table.grade, names))
-    order = (Mark.VIOLATED, Mark.UNKNOWN, Mark.PROVED, Mark.CHECKED, Mark.TESTED, None)
-    parts = tuple(
-        state(f"overview.{'unchecked' if mark is None else mark.value}", count=counts[mark])
-        for mark in order
-        if counts[mark]
+def _build_row(grading: Grading, names: Sequence[str], bounds: Text) -> OverviewRow:
+    marks = []
+    for size in grading.columns:
+        own = [mark for name in names if (mark := grading.find_mark(name, size)) is not None]
+        is_complete = len(own) == len(names) or Mark.VIOLATED in own
+        marks.append(min(own, key=lambda mark: mark.rank).value if is_complete else NOT_CHECKED)
+    return OverviewRow(
+        title=_title_property(grading, names[0]) if len(names) == 1 else _title_group(grading, names),
+        is_own=grading.added.issuperset(names),
+        marks=tuple(marks),
+        conditions=tuple(list_distinct(text for name in names for text in _list_conditions(grading, name))),
+        bounds=bounds,
     )
-    return state("overview.uncovered" if UNCOVERED in table.unfinished else "overview.counts", counts=parts)
+
+
+def _title_property(grading: Grading, name: str) -> Text:
+    claim = grading.get_property(name)
+    if claim is None:
+        is_standard = name in STANDARD_NAMES
+        return state(f"row.{name}", **name_leadership(grading.protocol)) if is_standard else title_row(name)
+    if name in grading.edited:  # Its description may still be that of the original.
+        return state("row.edited", name=name)
+    if grading.is_goal(name):
+        return state("row.goal", name=name)
+    description = pair_backticks(claim.description)
+    return state("row.described", description=description, name=name) if description else f"`{name}`"
+
+
+def _title_group(grading: Grading, names: Sequence[str]) -> Statement:
+    return state("row.others" if any(map(grading.is_liveness, names)) else "row.other_safety", count=len(names))
+
+
+def _list_conditions(grading: Grading, name: str) -> Iterator[Text]:
+    """Yield each condition of a property, with its sizes unless it applies to all of them."""
+    row = [finding for finding in grading.get_row(name) if finding.mark.rank > Mark.UNKNOWN.rank]
+    for text in list_distinct(text for finding in row for text in finding.conditions):
+        own = [finding for finding in row if text in finding.conditions]
+        yield text if own == row else state("overview.condition", sizes=grading.describe_sizes(own), text=text)
+
+
+def _describe_bounds(grading: Grading, names: Sequence[str]) -> Text:
+    """Describe the bounds of the checked cells in a row. They name their sizes only if they differ."""
+    parts: list[Text] = []
+    for name in names:
+        checked = [finding for finding in grading.get_row(name) if finding.mark is Mark.CHECKED]
+        limits = [limit for limit, _ in group_by_limit(checked)]
+        if len(limits) == 1 and limits[0].bounds and not limits[0].founders:
+            parts.append(state("overview.bounds", bounds=limits[0].bounds))
+        elif any(limit.bounds or limit.founders for limit in limits):
+            parts.append(state("overview.scope", scope=grading.describe_scope(checked)))
+    return join_statements("semicolons", list_distinct(parts))
+
+
+def _name_violations(grading: Grading) -> Text:
+    """Name or count the violated properties. A goal for coverage is never named."""
+    findings = [finding for finding in grading.findings if finding.mark is Mark.VIOLATED]
+    claims = [finding for finding in findings if not grading.is_goal(finding.name) and finding.name != NO_DEAD_CODE]
+    names = list(dict.fromkeys(finding.name for finding in claims))
+    text = state("headline.vacuous", sizes=grading.describe_sizes(findings))
+    if names:
+        subject = state("headline.many", count=len(names))
+        if len(names) == 1:
+            subject = state("headline.named", name=f"`{name_property(names[0])}`")
+        text = state("headline.violated", subject=subject, sizes=grading.describe_sizes(claims))
+    return state("headline.counts", counts=(text,))
+
+
+def _count_marks(grading: Grading) -> Text:
+    """Count the properties by their weakest mark among the deployed sizes, and name the sizes that have it."""
+    marks = {name: grading.grade(name) for name in grading.names}
+    parts: list[Statement] = []
+    for mark in HEADLINE_ORDER:
+        scopes = [grading.describe_sizes(_select(grading, name, mark)) for name in marks if marks[name] is mark]
+        for sizes in sorted(list_distinct(scopes), key=scopes.count, reverse=True):
+            count = scopes.count(sizes)
+            subject = state("headline.one" if count == 1 else "headline.many", count=count)
+            if parts:
+                subject = state("headline.one_more" if count == 1 else "headline.many_more", count=count)
+            parts.append(state(f"headline.{mark.value}", subject=subject, sizes=sizes))
+    if count := list(marks.values()).count(None):
+        parts.append(state("headline.unchecked", count=count))
+    return state("headline.counts", counts=tuple(parts))
+
+
+def _select(grading: Grading, name: str, mark: Mark) -> list[Finding]:
+    return [finding for finding in grading.select_deciding(name) if finding.mark is mark]

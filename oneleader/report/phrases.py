@@ -31,6 +31,11 @@ def as_seen(text: str) -> str:
     return text if text.isprintable() else "\n".join(map(sanitize_line, text.split("\n")))
 
 
+def pair_backticks(text: str) -> str:
+    """Return the author's words without an unpaired backtick, which would swap code and prose in a sentence."""
+    return text.replace("`", "'") if text.count("`") % 2 else text
+
+
 def format_percent(fraction: float) -> str:
     return f"{fraction * 100:.12g}"
 
@@ -117,6 +122,19 @@ def describe_bounded_sizes(
     Bounds are omitted if no search reached them. `form` is the kind of statement that adds them. The founders are named
     unless all nodes are founders, or the result `is_example` of a run, which claims nothing about other runs.
     """
+    parts = []
+    for (founders, bounds), sizes in group_by_bounds(explorations, is_example=is_example).items():
+        text = describe_sizes(protocol, sizes)
+        if founders is not None:
+            text = state("count.with_founders", sizes=text, founders=describe_founders(founders))
+        parts.append(state(form, sizes=text, bounds=bounds) if bounds else text)
+    return join_statements("semicolons", parts)
+
+
+def group_by_bounds(
+    explorations: Sequence[Exploration], *, is_example: bool = False
+) -> dict[tuple[Founders | None, str], list[Sizes]]:
+    """Return the sizes that were searched with each choice of founders and bounds, unless another search has more."""
     searched = [None if is_example else find_founders(search.model) for search in explorations]
     complete = [search.model for search, own in zip(explorations, searched, strict=True) if own is None]
     # An equal search in which all nodes are founders takes this one's place, so that stored reports keep their order.
@@ -143,13 +161,7 @@ def describe_bounded_sizes(
             is_bounded = any(own.is_proved or own.outcome is None or own.outcome.reached for own in searches)
             bounds = describe_bounds(search.model) if is_bounded else ""
             groups.setdefault((founders[index], bounds), []).append(search.model.sizes)
-    parts = []
-    for (own_founders, bounds), sizes in groups.items():
-        text = describe_sizes(protocol, sizes)
-        if own_founders is not None:
-            text = state("count.with_founders", sizes=text, founders=describe_founders(own_founders))
-        parts.append(state(form, sizes=text, bounds=bounds) if bounds else text)
-    return join_statements("semicolons", parts)
+    return groups
 
 
 def find_founders(model: Model) -> Founders | None:

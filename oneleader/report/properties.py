@@ -1,4 +1,4 @@
-"""Describe the result of each property, which is the mark of its weakest cell in the table."""
+"""Describe the result of each property, which is its weakest mark among the deployed sizes."""
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from typing import NamedTuple, assert_never
@@ -84,7 +84,7 @@ def _build_result(evidence: Evidence, name: str, declared: Property | None, verd
     if declared is not None and declared.without:
         remarks.insert(0, state("remark.stated_without", faults=tuple(sorted(kind.value for kind in declared.without))))
     if declared is not None and answer in (PROVED, Result.HOLDS.value, Result.TESTED.value):
-        remarks += _describe_timers(evidence, declared)
+        remarks += describe_timers(evidence, declared)
     return PropertyRow(
         name=name,
         kind=declared.kind.value if declared is not None else STANDARD,
@@ -96,7 +96,7 @@ def _build_result(evidence: Evidence, name: str, declared: Property | None, verd
     )
 
 
-def _describe_timers(evidence: Evidence, claim: Property) -> Iterator[Statement]:
+def describe_timers(evidence: Evidence, claim: Property) -> Iterator[Statement]:
     """Yield what a recovery assumes about timers, and what the timely runs have found."""
     is_timed = claim.kind is PropertyKind.RECOVERS or (claim.then is not None and claim.within is not None)
     if is_timed and any(kind.timers for kind in evidence.protocol.kinds):
@@ -162,8 +162,10 @@ def format_formula(declared: Property) -> str:
 
 
 def _describe_mark(evidence: Evidence, table: Table, name: str) -> PropertyVerdict:
-    """Return a property's mark with the sizes that have it, and remark on the sizes that have better evidence."""
-    protocol, mark = evidence.protocol, table.grade(name)
+    """Return a property's mark with the sizes that have it, and remark on the sizes that have another."""
+    protocol = evidence.protocol
+    mark = evidence.deployed.grade(table, name)
+    others = _remark_on_other_sizes(evidence, table, name)
     is_goal = name == SOMEBODY_LEADS or any(c.name == name and c.kind.value == REACHABLE for c in protocol.properties)
     sizes = [cell.size for cell in table.get_row(name) if cell.mark is mark]
     weakest = describe_sizes(protocol, [size for size in sizes if None not in size] or sizes) if sizes else ""
@@ -175,18 +177,32 @@ def _describe_mark(evidence: Evidence, table: Table, name: str) -> PropertyVerdi
             return describe_refutation(evidence, name) or PropertyVerdict(result.value, weakest)
         case Mark.PROVED:
             assert proved is not None
-            return proved
+            checked = _remark_on_checked_sizes(evidence, table, name)
+            if checked and (needs := collect_needs(evidence.explorations).get(name)):
+                checked += (state(NEEDS_INPUTS, conditions=describe_conditions(needs)),)
+            return proved._replace(remarks=(*proved.remarks, *checked, *others))
         case Mark.CHECKED | Mark.TESTED:
             result = Result.TESTED if mark is Mark.TESTED else Result.WITNESSED if is_goal else Result.HOLDS
             found = describe_searches(evidence, name, result, sizes) or PropertyVerdict(result.value, weakest)
             checked = _remark_on_checked_sizes(evidence, table, name) if mark is Mark.TESTED else ()
-            return found._replace(remarks=(*better, *checked, *found.remarks))
+            return found._replace(remarks=(*better, *checked, *found.remarks, *others))
         case Mark.UNKNOWN | None:
             return PropertyVerdict(
                 Result.UNDECIDED.value, weakest, (*better, *_remark_on_checked_sizes(evidence, table, name))
             )
         case _:
             assert_never(mark)
+
+
+def _remark_on_other_sizes(evidence: Evidence, table: Table, name: str) -> tuple[Statement, ...]:
+    """Name the sizes that are not deployed, and have less evidence than a search and than the deployed ones."""
+    grade = evidence.deployed.grade(table, name)
+    remarks = []
+    for mark, kind in ((Mark.TESTED, TESTED_REMARK), (Mark.UNKNOWN, "remark.undecided")):
+        sizes = [cell.size for cell in table.get_row(name) if cell.mark is mark]
+        if sizes and grade is not None and mark.rank < grade.rank:
+            remarks.append(state(kind, sizes=describe_sizes(evidence.protocol, sizes)))
+    return tuple(remarks)
 
 
 def _remark_on_checked_sizes(evidence: Evidence, table: Table, name: str) -> tuple[Statement, ...]:

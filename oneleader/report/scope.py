@@ -27,6 +27,10 @@ class Scope:
         """Return whether the proof replaces searches of every check, and large sizes need no liveness result."""
         return True
 
+    def prefers_deployed_sizes(self) -> bool:
+        """Return whether the deployed sizes decide the grade of a property, and the size of the failover time."""
+        return True
+
     def get_memory_bytes(self) -> int:
         """Return the memory limit for the search of one size. Unlike a time limit, it does not depend on the load."""
         return 2**30

@@ -1,8 +1,8 @@
 """Verify a report that someone else wrote.
 
 Nothing in the file is trusted. The page must be the rendering of its embedded data in a known wording, so that it shows
-no text that the data lacks. The data must agree with a report that is computed again from the embedded spec and the
-report's own list of requested sections.
+no text that the data lacks. Its findings must be true, and its first screen must follow from them. The other data must
+agree with a report that is computed again from the embedded spec and the report's own list of requested sections.
 
 A solver is free to choose its examples, and another build may explore a different number of states or find other runs,
 so those details are named as unverified if they differ. Everything else must agree."""
@@ -11,7 +11,7 @@ import base64
 import binascii
 import hashlib
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import groupby, zip_longest
 from typing import Any
@@ -26,7 +26,13 @@ from oneleader.report.changes import build_changes_section, find_built_in_baseli
 from oneleader.report.earlier import formulas, runs
 from oneleader.report.earlier.conversion import convert_content, convert_words
 from oneleader.report.earlier.first_leader import NO_LEADER, overlook_first_leader, starts_with_leader
-from oneleader.report.earlier.formats import FIRST_FORMAT_WITH_EDIT, FIRST_FORMAT_WITH_TABLE, FIRST_FORMAT_WITH_WORDING
+from oneleader.report.earlier.format_9 import EXAMPLE_CALLS
+from oneleader.report.earlier.formats import (
+    FIRST_FORMAT_WITH_EDIT,
+    FIRST_FORMAT_WITH_FINDINGS,
+    FIRST_FORMAT_WITH_TABLE,
+    FIRST_FORMAT_WITH_WORDING,
+)
 from oneleader.report.earlier.lost_messages import count_crashes_without_loss, mentions_old_messages
 from oneleader.report.earlier.weaker_results import choose_weaker, restrict_tolerance
 from oneleader.report.earlier.wordings import load_wording_for, restrict_to_wording
@@ -40,9 +46,11 @@ from oneleader.report.model import (
     Statement,
     StepDuration,
     Text,
+    state,
 )
 from oneleader.report.properties import NEEDS_INPUTS
 from oneleader.report.random_figures import adopt_random_figures
+from oneleader.report.verify_findings import derive_opening, list_false_findings
 from oneleader.report.wording import Wording, WordingError, load_wording
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
@@ -77,7 +85,6 @@ ENGINE_DEPENDENT = {
     "proofs": "the explanations of the invariant's clauses",
     "runs": "the example runs",
     "table": "the details of the table's cells",
-    "overview": "the words of the table's conditions",
     "compared": "the comparison of cluster sizes",
     "environment": "the simulated figures for the deployment",
     "mistakes": "the explanations of the mutants",
@@ -95,6 +102,8 @@ TOOL_DEPENDENT = {
 """The paths of the further details that may differ with another version of a solver or of matplotlib."""
 DESIGN_FIELDS = ("edit", "changes", "scenario", "tolerance", "notes", "losses")
 """The fields that describe the design. They must agree exactly, whichever build wrote them."""
+UNORDERED = ("claims", "not_claimed", "assumptions", "definitions", "promises", "rests_on")
+"""The lists whose items after the first may come in any order."""
 EXACT_COMPARISON_ROWS = 2
 """The first rows of a comparison, the smallest quorum and the crashes tolerated, do not depend on the engines."""
 OMITTED_CONDITION = "properties: the report omits that"
@@ -222,8 +231,10 @@ def compare_reports(received: ReceivedReport, made: Report, evidence: Evidence) 
     stored, is_own = received.report, is_this_build(received.report.made_by)
     if faults := tuple(_list_omitted_conditions(made, received.wording)) or find_evident_faults(received):
         return VerificationResult(faults, ())
-    if not is_own:
+    if stored.format < FIRST_FORMAT_WITH_FINDINGS:
         made = convert_content(made, evidence, stored.format, received.wording)
+    elif not any(list_false_findings(stored, made)):
+        made = derive_opening(stored, made, evidence)
     if stored.tolerance is not None and made.tolerance is not None:
         computed = made.tolerance
         if _is_released(received):
@@ -247,12 +258,14 @@ def _compare_within_build(received: ReceivedReport, made: Report) -> Verificatio
     patterns = ILLUSTRATIONS | TOOL_DEPENDENT if has_other_tools else ILLUSTRATIONS
     titles = {path: title for path, _ in differing for title, pattern in patterns.items() if re.match(pattern, path)}
     wrong = tuple(text for path, text in differing if path not in titles)
-    return VerificationResult(wrong, (), tuple(dict.fromkeys(titles.values())))
+    return VerificationResult(
+        (*_describe_false_findings(stored, made), *wrong), (), tuple(dict.fromkeys(titles.values()))
+    )
 
 
 def _remove_versions(report: Report) -> dict[str, Any]:
-    """Return a report as plain data, without the versions of the tools that made it."""
-    return {**msgspec.to_builtins(report), "tools": (), "node": _remove_solver_version(report)}
+    """Return a report as plain data, without its findings and the versions of the tools that made it."""
+    return {**msgspec.to_builtins(report), "tools": (), "findings": (), "node": _remove_solver_version(report)}
 
 
 def _remove_solver_version(report: Report) -> str:
@@ -263,6 +276,7 @@ def _compare_across_builds(received: ReceivedReport, computed: Report, protocol:
     stored, wording = received.report, received.wording
     # Unknown builds share the current wording too, so it does not show that a release wrote the report.
     is_released = _is_released(received) and (stored.made_by in RELEASED_ASSETS or wording != load_wording())
+    false_findings = list(_describe_false_findings(stored, computed))
     computed = count_crashes_without_loss(computed) if mentions_old_messages(stored.tolerance) else computed
     computed, adopted = runs.adopt_runs(computed, stored)
     wrong, unconfirmed = [*_list_unexplained_sections(stored, computed)], []
@@ -283,7 +297,9 @@ def _compare_across_builds(received: ReceivedReport, computed: Report, protocol:
         )
     if received.version in formulas.RELEASES:
         computed_claims = formulas.quote_as_stored(computed_claims, stored_claims, protocol)
-    differences = [text for _, text in _list_differences("", stored_claims, computed_claims)]
+    if stored.format >= FIRST_FORMAT_WITH_FINDINGS:
+        computed_claims |= {name: _adopt_order(computed_claims[name], stored_claims[name]) for name in UNORDERED}
+    differences = [*false_findings, *(text for _, text in _list_differences("", stored_claims, computed_claims))]
     unverified = tuple(
         title for name, title in ENGINE_DEPENDENT.items() if getattr(stored, name) != getattr(computed, name)
     )
@@ -301,6 +317,17 @@ def _compare_across_builds(received: ReceivedReport, computed: Report, protocol:
     if unconfirmed := [*unconfirmed, *differences]:
         unconfirmed.insert(0, f"the report was written by {stored.made_by}, which this version does not know")
     return VerificationResult(tuple(wrong), tuple(unconfirmed), unverified)
+
+
+def _describe_false_findings(stored: Report, computed: Report) -> Iterator[str]:
+    for place, stated, found in list_false_findings(stored, computed):
+        pair = (None if finding is None else msgspec.to_builtins(finding) for finding in (stated, found))
+        yield from (text for _, text in _list_differences(f"findings.{place}", *pair))
+
+
+def _adopt_order(computed: Sequence[Any], stored: Sequence[Any]) -> Sequence[Any]:
+    is_reordered = computed[:1] == stored[:1] and sorted(map(repr, computed)) == sorted(map(repr, stored))
+    return stored if is_reordered else computed
 
 
 def _adopt_weaker_figures(stored: list[Any], computed: list[Any], *, overlooks_leader: bool) -> None:
@@ -341,14 +368,17 @@ def _extract_claims(report: Report) -> dict[str, Any]:
     exact = ("spec", "asked", "claims", "not_claimed", "definitions", "properties", "assumptions", "rests_on")
     compared = report.compared
     claims = {
-        **{name: getattr(report, name) for name in (*exact, "left_out", "lease_terms", "again", "certificate")},
+        **{
+            name: getattr(report, name)
+            for name in (*exact, "left_out", "lease_terms", "promises", "nodes", "again", "certificate")
+        },
         **{name: getattr(report, name) for name in DESIGN_FIELDS},
         "deployment": report.deployment and msgspec.structs.replace(report.deployment, warnings=()),
         "node": _remove_solver_version(report),
         "runs": len(report.runs),
-        # The words of a condition or a reason are the model checker's, and the properties state them again.
+        # The page does not show this table, whose conditions and reasons are in the words of the model checker.
         "table": [[row.property, row.mark, [[cell.sizes, cell.mark] for cell in row.cells]] for row in report.table],
-        "overview": report.overview and _remove_conditions(report.overview),
+        "overview": report.overview and _remove_examples(report.overview),
         "compared": compared and [compared.columns, [row.figures for row in compared.rows[:EXACT_COMPARISON_ROWS]]],
         "environment": report.environment,
         "simulated": report.simulated and {"failed": bool(report.simulated.wrong)},
@@ -363,9 +393,16 @@ def _extract_claims(report: Report) -> dict[str, Any]:
     return {name: msgspec.to_builtins(value) for name, value in claims.items()}
 
 
-def _remove_conditions(overview: Overview) -> Overview:
-    """Return the overview with only the number of conditions in each row."""
-    rows = (msgspec.structs.replace(row, conditions=("",) * len(row.conditions)) for row in overview.rows)
+def _remove_examples(overview: Overview) -> Overview:
+    """Return the overview without the calls that illustrate a condition in formats 8 and 9."""
+
+    def remove(text: Text) -> Text:
+        if isinstance(text, str):
+            return EXAMPLE_CALLS.sub("", text)
+        inner = text.values.get("text")
+        return state(text.kind, **text.values | {"text": remove(inner)}) if isinstance(inner, str) else text
+
+    rows = (msgspec.structs.replace(row, conditions=tuple(map(remove, row.conditions))) for row in overview.rows)
     return msgspec.structs.replace(overview, rows=tuple(rows))
 
 

@@ -32,7 +32,7 @@ STANDARD_VIOLATIONS = (
 )
 
 
-def list_findings(evidence: Evidence) -> Iterator[Statement]:
+def list_failures(evidence: Evidence) -> Iterator[Statement]:
     """Yield the violations, and what the runs with realistic timing have found."""
     yield from describe_violations(evidence)
     for claim in evidence.protocol.properties:

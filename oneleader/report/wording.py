@@ -16,7 +16,7 @@ import msgspec
 from oneleader.report.model import Part, Statement, Text
 
 CONJUNCTIONS = ("and", "or")
-SEPARATORS = {"commas": ", ", "semicolons": "; "}
+SEPARATORS = {"commas": ", ", "semicolons": "; ", "sentences": ". "}
 
 
 class WordingError(Exception):
@@ -26,7 +26,7 @@ class WordingError(Exception):
 class Wording(Part, frozen=True):
     """A phrase for each kind of statement, and the Jinja templates of the page and of its timings.
 
-    A phrase is a format string. A list takes one of the format specs `and`, `or`, `commas` and `semicolons`.
+    A phrase is a format string. A list takes the format spec `and`, `or`, `commas`, `semicolons` or `sentences`.
     """
 
     phrases: dict[str, str]

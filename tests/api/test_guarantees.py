@@ -71,7 +71,7 @@ def test_report_claims_only_what_holds_for_the_spec(chooser, tmp_path):
     assert answer("report", chooser, "--out", str(tmp_path / "report.html"))[0] == 0
     html = (tmp_path / "report.html").read_text(encoding="utf-8")
     report = parse_report(html).report
-    assert [claim.text.values["claim"].kind for claim in report.claims] == ["claim.proved"]
+    assert [claim.standing.value for claim in report.claims] == ["proved"]
     assert "not_claimed.exclusivity" in [statement.kind for statement in report.not_claimed]
     assert report.lease_terms == ()
     assert check_report(html, tmp_path)[0] == 0

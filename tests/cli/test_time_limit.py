@@ -29,7 +29,7 @@ from oneleader.modelcheck.search.schedule import attempts, conclusions
 from oneleader.modelcheck.search.schedule.stages import walks
 from oneleader.report import crashes
 from oneleader.report.checker import Checker
-from oneleader.report.model import ClaimStatus
+from oneleader.report.model import Cause, ClaimStatus
 from oneleader.report.verify import parse_report
 from oneleader.sizing.compare import stages as comparison_stages
 from tests.cli.elections import SOUND
@@ -239,7 +239,12 @@ def test_reader_confirms_a_report_whose_checks_ran_out_of_time(slow, stages, mon
     monkeypatch.setattr(Checker, "seek_violation", lambda _: None)
     monkeypatch.setattr("oneleader.report.build.evaluate_crashes", lambda *_, **__: {})
     assert write("--with", "checks") == (0, False)
+    with monkeypatch.context() as patch:  # A built-in spec loses only the optional questions.
+        patch.setattr(report, "is_known_to_pass", lambda _: True)
+        assert write()[0] == 0
     assert write() == (3 if slow == "3 nodes" else 0, True)  # No answer needs the liveness of the larger size.
+    causes = {finding.cause for finding in parse_report(Path("my.html").read_text()).report.findings if finding.is_open}
+    assert causes == ({Cause.TIME} if slow == "3 nodes" else set())
     is_author = False
     result = run_cli("report", "--check", "my.html", "--jobs", "1")
     assert result.returncode == 0, result.stdout

@@ -16,7 +16,8 @@ from oneleader.modelcheck.search.verdict import Coverage, Exploration, PropertyR
 from oneleader.modelcheck.semantics.properties import STANDARD_TEXTS
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.report import claims, properties
+from oneleader.report import properties
+from oneleader.report.earlier import format_9
 from oneleader.report.evidence import Evidence
 from oneleader.report.model import NodeSettings, PropertyRow, QuotableClaim
 from oneleader.report.node_settings import Deployment, resolve_deployment
@@ -101,7 +102,7 @@ def without(proofs: tuple[Proved, ...], *kinds: FaultKind) -> tuple[Proved, ...]
 
 
 def build_claims(evidence: Evidence, version: str) -> tuple[QuotableClaim, ...]:
-    return claims.build_claims(evidence, evidence.table, version)
+    return format_9.build_claims(evidence, evidence.table, version)
 
 
 def list_property_results(evidence: Evidence) -> tuple[PropertyRow, ...]:

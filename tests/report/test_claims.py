@@ -276,7 +276,7 @@ def test_guarantees_are_claimed_instead_of_disclaimed() -> None:
     assert "not_claimed.exclusivity" not in exclusions
     assert [fault.kind for fault in exclusions["not_claimed.faults"]["faults"]] == ["unmodelled.byzantine"]
     assert len(list_exclusions(evidence)) == len(exclusions)
-    assert "at most 1% and a leader stops within 100 ms" in first(evidence)[1]
+    assert all(bound in first(evidence)[1] for bound in ("1%", "100 ms"))
 
 
 def test_restored_variables_are_an_assumption() -> None:

@@ -72,11 +72,13 @@ def folder(tmp_path_factory):
     return folder
 
 
-def test_summary_names_the_sizes_of_each_own_property(folder):
-    result = run_cli(
-        "report", "new.elect", "--baseline", "old.elect", "--nodes", "3", "--out", "three.html", cwd=folder
-    )
-    assert "starts_ready (holds within bounds for 2 nodes; proved for 3 nodes)" in " ".join(result.stdout.split())
+def test_own_property_has_the_result_of_the_requested_sizes(folder):
+    options = "--baseline", "old.elect", "--nodes", "3", "--out", "three.html"
+    assert run_cli("report", "new.elect", *options, cwd=folder).returncode == 0
+    report = parse_report((folder / "three.html").read_text()).report
+    assert [own.answer for own in report.edit.claims] == ["proved", "proved"]
+    assert (report.overview.deployed_columns, report.overview.rows[0].marks) == (1, ("proved", "checked"))
+    assert run_cli("report", "--check", "three.html", cwd=folder).returncode == 0
 
 
 def test_property_whose_antecedent_is_never_true_refutes_the_report(folder, tmp_path):
@@ -95,7 +97,10 @@ def test_report_opens_with_added_and_changed_properties(folder):
     assert [(own.name, own.answer) for own in edit.claims] == [("starts_ready", "proved"), ("ends_ready", "proved")]
     inherited = {line.kind: list(line.values["names"]) for line in edit.inherited}
     assert inherited == {"edit.redefined": ["`stays_low`"], "edit.removed": ["`only_rises`"]}
-    assert [row.is_own for row in parse_report(page).report.overview.rows] == [True, False]
+    report = parse_report(page).report
+    assert [row.is_own for row in report.overview.rows] == [True, True, False, False]
+    assert report.overview.layout.quoted == ("starts_ready", "ends_ready")
+    assert [gap.kind for gap in report.not_claimed[:2]] == ["not_claimed.redefined", "not_claimed.removed"]
     assert "<b>node</b>" not in page
 
 

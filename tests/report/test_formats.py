@@ -8,7 +8,8 @@ The last two have a baseline, a node configuration and notes. Release 0.4.0 wrot
 with a constant, an assumption and actions, with its prover disabled and a limit that stopped one `recovers` search.
 Release 0.9.0 wrote those of format 7, which the tests in `tests/cli/reporting` verify.
 That of format 9 is for `raft`, with a configuration, zones, round trips and pauses.
-That of format 10 is for a small election whose only check is covered by its proof."""
+That of format 10 is for a small election whose only check is covered by its proof.
+The two whose names end in `conditions` have conditions in their first table. Release 0.10.0 wrote that of format 9."""
 
 import dataclasses
 import json

@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
+import msgspec
 from click.exceptions import Exit
 
 from oneleader.api.proving import ProofListener, ProofResult, add_clauses, validate_sizes
@@ -40,6 +41,7 @@ from oneleader.modelcheck.proof.trusted.encode.satisfiable import require_satisf
 from oneleader.modelcheck.proof.trusted.scope import expand_size
 from oneleader.modelcheck.render.labels import name_property
 from oneleader.modelcheck.render.proof.as_text import describe_announcement
+from oneleader.modelcheck.search.known_specs import is_known_to_pass
 from oneleader.outputs import kinds
 from oneleader.report.build import CHECKS, COMPARISON, FIRST_CHECK, REFUTATIONS
 from oneleader.report.certificates import DEFAULT_OPTIONS, PROOF, FalseClauseError, start_certificate
@@ -52,9 +54,11 @@ from oneleader.report.model import (
     StepDuration,
 )
 from oneleader.report.pdf import PdfError, find_browser, render_pdf
-from oneleader.report.summary import summarize_report
+from oneleader.report.summary import state_answer, summarize_report
 from oneleader.report.wording import load_wording
 from oneleader.runtime.configuration.errors import ConfigError
+from oneleader.spec.builtin import name_spec
+from oneleader.spec.formatting.render import sanitize_line
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.shell import quote_path
 
@@ -94,7 +98,9 @@ def _write_report(
     requested_parts |= {COMPARISON} if request.given else set()
     requested_parts |= set() if request.search_seconds is None else {FIRST_CHECK}
     options = _choose_proof_options(protocol, request)
-    limit, proof_deadline = _divide_time(request, requested_parts)
+    if request.sizes is not None:
+        author = msgspec.structs.replace(author, nodes=options.sizes)
+    limit, proof_deadline = _divide_time(protocol, request, requested_parts)
     with exit_on_error(str(request.clauses)):
         extended = None if request.clauses is None else add_clauses(protocol, request.clauses)
     try:
@@ -128,7 +134,7 @@ def _write_report(
     if out.is_file():
         with handle_output_errors():
             print_prose(load_wording().format(report.claims[0].text))
-            print_prose(*summarize_report(report, measure_terminal(sys.stdout), is_for_author=True))
+            print_prose(*summarize_report(report, built.evidence, measure_terminal(sys.stdout), is_for_author=True))
             if report.unfinished:
                 words = iter_option_words(request, ("spec", "total_seconds", "progress", "jobs"))
                 command = format_continuation(("report", request.spec or PRODUCTION, *words), request.jobs)
@@ -137,15 +143,18 @@ def _write_report(
                 print_prose(f"To see why there is no proof, run: {_format_prove_command(request)}")
             next_step = f" A reviewer can verify it with: oneleader report --check {quote_path(out)}"
             print_prose(f"Saved the report to {out}.{next_step if form == HTML else ''}")
+            print_prose(f"{sanitize_line(name_spec(protocol.name, protocol.source))}: {state_answer(report)}")
     raise Exit(built.table.exit_status)
 
 
-def _divide_time(request: ReportOptions, parts: frozenset[str]) -> tuple[TimeLimit, float]:
+def _divide_time(protocol: Protocol, request: ReportOptions, parts: frozenset[str]) -> tuple[TimeLimit, float]:
     """Return the limit of the report and the end of its proof. A proof that the user describes has only its own."""
     deadline = choose_deadline(request.total_seconds, has_default=request.resume is None and CHECKS not in parts)
     now = time.monotonic()
     seconds = deadline - now
     wishes = request.sizes, request.clauses, request.search_seconds, request.recovery_seconds
+    if request.total_seconds is None and is_known_to_pass(protocol):  # Its proof and its checks are known to end.
+        return TimeLimit(deadline, reserve=CHECKS_SHARE * seconds, ends_required=False), math.inf
     if request.total_seconds is None and (REFUTATIONS in parts or any(wish is not None for wish in wishes)):
         return TimeLimit(deadline, reserve=seconds), math.inf
     return TimeLimit(deadline, reserve=CHECKS_SHARE * seconds), now + PROOF_SHARE * seconds

@@ -55,7 +55,7 @@ from oneleader.report.verify import (
     find_evident_faults,
     parse_report,
 )
-from oneleader.report.violations import list_findings
+from oneleader.report.violations import list_failures
 from oneleader.runtime.configuration.errors import ConfigError
 from oneleader.spec.analysis.exclusion import find_standard_exclusion, omit_standard_exclusion
 from oneleader.spec.builtin import name_spec
@@ -72,7 +72,8 @@ SECONDS = 120.0
 Each of the solver's strategies gets a sixth of the limit, and one recovery proof of `production` needs five seconds.
 """
 NOT_VERIFIED = "NOT verified"
-NOT_CONFIRMED = "the report is not confirmed"
+REJECTED = "rejected (the report is WRONG in the points above)"
+NOT_CONFIRMED = "not confirmed (this version cannot verify the points above)"
 PDF_SIGNATURE = b"%PDF-"
 MAX_PRINTED_DIFFERENCES = 20
 """The maximum number of differences to print."""
@@ -139,6 +140,7 @@ def check_report(request: ReportOptions) -> NoReturn:
             print_prose(*_describe_success(received, built, rechecked, result.unverified))
             if unlisted:
                 print_prose(f"The report says nothing about `{unlisted}`, which `oneleader check` now checks too.")
+            print_prose(f"{_name_spec(stored)}: {_state_confirmation(stored, result.unverified)}")
         raise Exit(0)
 
 
@@ -255,13 +257,13 @@ def _name_spec(stored: Report) -> str:
 
 
 def _reject(stored: Report, reasons: Sequence[str], errata: Sequence[Erratum] = ()) -> NoReturn:
-    _print_findings(stored, "the report is WRONG in the following points", reasons, errata)
+    _print_findings(stored, REJECTED, reasons, errata)
     raise Exit(WRONG)
 
 
 def _print_findings(stored: Report, verdict: str, findings: Sequence[str], errata: Sequence[Erratum] = ()) -> None:
     with handle_output_errors():
-        print_prose(f"{_name_spec(stored)}: {verdict}")
+        print_prose("The verification has found:")
         for line in findings[:MAX_PRINTED_DIFFERENCES]:
             print_prose(f"  - {sanitize_line(line)}")
         if len(findings) > MAX_PRINTED_DIFFERENCES:
@@ -272,19 +274,19 @@ def _print_findings(stored: Report, verdict: str, findings: Sequence[str], errat
                 *(f"  - {erratum.construct} (fixed in {erratum.fixed_in})" for erratum in errata),
                 "That does not show that the report is unedited. Write it again with this version.",
             )
+        print_prose(f"{_name_spec(stored)}: {verdict}")
 
 
 def _describe_success(
     received: ReceivedReport, built: BuiltReport, rechecked: RecheckSummary | None, differing: Sequence[str]
 ) -> Iterator[str]:
-    """Yield the verdict. The gaps are those of this version, so they include any that an earlier one omitted."""
+    """Yield what is confirmed. The gaps are those of this version, so they include any that an earlier one omitted."""
     stored, width = received.report, measure_terminal(sys.stdout)
-    caveat = ", except for details that were not verified" if differing else ""
-    yield f"{_name_spec(stored)}: the report holds{caveat}"
+    yield "The report says:"
     yield f"  {sanitize_line(received.wording.format(stored.claims[0].text))}"
-    yield from summarize_report(built.report, width)
-    stated = list(list_findings(built.evidence))
-    further = [finding for finding in list_findings(built.found) if finding not in stated]
+    yield from summarize_report(built.report, built.evidence, width)
+    stated = list(list_failures(built.evidence))
+    further = [finding for finding in list_failures(built.found) if finding not in stated]
     yield from format_list("Outside the scope of the report, this version finds", further, width)
     corrections = list_corrections(stored, built.report, built.found)
     yield from format_list(f"Corrected since {sanitize_line(stored.made_by)}", corrections, width)
@@ -296,6 +298,18 @@ def _describe_success(
         yield f"  What it says about {titles} holds only for nodes that Oneleader generates from the spec."
     yield from format_list(f"{NOT_VERIFIED}, because they differ from what this version computes", differing, width)
     yield from format_list(NOT_VERIFIED, _list_unverifiable(received, built.evidence.protocol), width)
+
+
+def _state_confirmation(stored: Report, differing: Sequence[str]) -> str:
+    """Say that the report is accurate, which does not mean that its spec is correct."""
+    if stored.standing is ClaimStatus.REFUTED:
+        content = "the spec is violated"
+    elif stored.standing is ClaimStatus.UNKNOWN:
+        content = "its results are true but do not decide the whole spec"
+    else:
+        content = "its claims hold"
+    caveat = ", although some details were not verified" if differing else ""
+    return f"confirmed (the report is accurate, and {content}{caveat})"
 
 
 def _list_verified(stored: Report, rechecked: RecheckSummary | None) -> Iterator[str]:

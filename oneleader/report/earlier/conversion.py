@@ -1,4 +1,7 @@
-"""Convert a computed report to the format and the statements of a stored one, so that the two can be compared."""
+"""Convert a computed report to the format and the statements of a stored one, so that the two can be compared.
+
+These converters are frozen. From format 10 on, a report is verified through its findings, and needs none.
+"""
 
 from msgspec.structs import replace
 
@@ -8,6 +11,7 @@ from oneleader.report.earlier.first_start import SOME_STATE, restore_first_start
 from oneleader.report.earlier.format_1 import convert_quotations
 from oneleader.report.earlier.format_4 import convert_to_format_4
 from oneleader.report.earlier.format_7 import convert_to_format_7
+from oneleader.report.earlier.format_9 import convert_to_format_9
 from oneleader.report.earlier.formats import (
     FIRST_FORMAT_WITH_DESIGN,
     FIRST_FORMAT_WITH_EDIT,
@@ -29,6 +33,7 @@ from oneleader.spec.protocol import Protocol
 
 def convert_content(report: Report, evidence: Evidence, report_format: int, wording: Wording) -> Report:
     """Return the report with the sections and the statements of a format. It was computed from `evidence`."""
+    report = convert_to_format_9(report, evidence)
     if report_format < FIRST_FORMAT_WITH_ENVIRONMENT:
         report = replace(report, lease_terms=tuple(list_lease_terms(evidence)))
     if report_format < FIRST_FORMAT_WITH_TABLE:

@@ -14,5 +14,5 @@ FIRST_FORMAT_WITH_TABLE = 8
 """In earlier formats, a property has its best result for any size, and only the searches that were run decide."""
 FIRST_FORMAT_WITH_ENVIRONMENT = 9
 """In earlier formats, the outages have the spec's timers and quick messages, and the failover is only calculated."""
-FIRST_FORMAT_WITH_PROOF_FIRST = 10
-"""In earlier formats, the first check is searched although it is proved, and liveness is required for every size."""
+FIRST_FORMAT_WITH_FINDINGS = 10
+"""In earlier formats, the first check is searched although it is proved, and every size counts for every property."""

@@ -13,8 +13,8 @@ from oneleader.report.earlier.bounds import apply_stated_bounds
 from oneleader.report.earlier.formats import (
     FIRST_FORMAT_WITH_DESIGN,
     FIRST_FORMAT_WITH_ENVIRONMENT,
+    FIRST_FORMAT_WITH_FINDINGS,
     FIRST_FORMAT_WITH_LOSSES,
-    FIRST_FORMAT_WITH_PROOF_FIRST,
     FIRST_FORMAT_WITH_SUBJECT,
     FIRST_FORMAT_WITH_TABLE,
 )
@@ -47,6 +47,7 @@ class StatedScope(Scope):
     @property
     def author(self) -> AuthorInputs:
         inputs = self.stored.author_inputs if self.stored.format >= FIRST_FORMAT_WITH_DESIGN else NO_INPUTS
+        inputs = inputs if self.prefers_deployed_sizes() else msgspec.structs.replace(inputs, nodes=())
         return inputs if self.follows_deployment() else msgspec.structs.replace(inputs, environment=None)
 
     def follows_deployment(self) -> bool:
@@ -59,7 +60,10 @@ class StatedScope(Scope):
         return self.stored.format >= FIRST_FORMAT_WITH_TABLE
 
     def proves_first(self) -> bool:
-        return self.stored.format >= FIRST_FORMAT_WITH_PROOF_FIRST
+        return self.stored.format >= FIRST_FORMAT_WITH_FINDINGS
+
+    def prefers_deployed_sizes(self) -> bool:
+        return self.stored.format >= FIRST_FORMAT_WITH_FINDINGS
 
     def get_memory_bytes(self) -> int:
         return super().get_memory_bytes() if self.is_strict() else 2**28

@@ -15,7 +15,7 @@ from oneleader.modelcheck.liveness.models.bounded_response_model import EXTRA_LI
 from oneleader.modelcheck.liveness.results import LivenessResult
 from oneleader.modelcheck.search.verdict import Exploration, PropertyResult, Result, Verdict
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
-from oneleader.report.earlier.formats import FIRST_FORMAT_WITH_PROOF_FIRST, FIRST_FORMAT_WITH_TABLE
+from oneleader.report.earlier.formats import FIRST_FORMAT_WITH_FINDINGS, FIRST_FORMAT_WITH_TABLE
 from oneleader.report.earlier.lost_messages import remove_conditions
 from oneleader.report.evidence import Evidence
 from oneleader.report.model import (
@@ -46,7 +46,7 @@ def restrict_evidence(stored: Report, evidence: Evidence) -> Evidence:
     """Return the evidence with each search undecided that the stored report calls unknown."""
     checks = {check.name: check for check in stored.checks if check.answer == Answer.UNKNOWN.value}
     verdicts = (
-        _restrict_verdict(verdict, checks[verdict.check], keeps_open=stored.format >= FIRST_FORMAT_WITH_PROOF_FIRST)
+        _restrict_verdict(verdict, checks[verdict.check], keeps_open=stored.format >= FIRST_FORMAT_WITH_FINDINGS)
         if verdict.check in checks and verdict.answer is not Answer.VIOLATED
         else verdict
         for verdict in evidence.verdicts

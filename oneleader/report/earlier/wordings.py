@@ -9,7 +9,18 @@ from typing import Any
 import msgspec
 
 from oneleader.report.earlier.formats import FIRST_FORMAT_WITH_WORDING
-from oneleader.report.model import Fact, Part, PropertyRow, QuotableClaim, Statement, Text, ToleranceRow, get_kind
+from oneleader.report.model import (
+    Fact,
+    Finding,
+    Overview,
+    Part,
+    PropertyRow,
+    QuotableClaim,
+    Statement,
+    Text,
+    ToleranceRow,
+    get_kind,
+)
 from oneleader.report.wording import Wording, load_wording
 
 
@@ -50,7 +61,7 @@ def restrict_to_wording[T](value: T, wording: Wording) -> T:
         result = tuple(restrict_to_wording(part, wording) for part in value if _has_phrase(part, wording))
     elif isinstance(value, dict):
         result = {name: restrict_to_wording(part, wording) for name, part in value.items()}
-    elif isinstance(value, Part):
+    elif isinstance(value, Part) and not isinstance(value, Finding | Overview):  # They lose no condition.
         fields = restrict_to_wording(msgspec.structs.asdict(value), wording)
         result = type(value)(**fields)
         if isinstance(result, PropertyRow) and not _has_phrase(result.remark, wording):

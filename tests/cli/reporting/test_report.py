@@ -43,20 +43,20 @@ def test_report_check_accepts_original_and_rejects_forgery(tmp_path: Path) -> No
     assert made.returncode == 0, made.stderr
     claim = made.stdout.splitlines()[0]
     assert claim.startswith(
-        "Proved: for any number of nodes, under message loss, duplication, reordering and partitions, "
+        "Proved for any number of nodes, under message loss, duplication, reordering and partitions: "
         "there is at most one leader per "
     )
     page = tmp_path / "one_vote-report.html"
 
     checked = run("--check", page.name, "one_vote.elect", cwd=tmp_path)
     assert checked.returncode == 0, checked.stdout + checked.stderr
-    assert checked.stdout.startswith("one_vote: the report holds\n")
+    assert checked.stdout.splitlines()[-1].startswith("one_vote: confirmed")
     assert claim in checked.stdout
     assert "how long the analysis took" in checked.stdout
 
     text = page.read_text()
     assert "for 1 node; 2 nodes; 3 nodes; 4 nodes; 5 nodes," in text
-    page.write_text(text.replace("reordering and partitions, there", "reordering, partitions and restarts, there"))
+    page.write_text(text.replace("reordering and partitions: there", "reordering, partitions and restarts: there"))
     forged = run("--check", page.name, cwd=tmp_path)
     assert forged.returncode == 1
     assert "restarts" in forged.stdout

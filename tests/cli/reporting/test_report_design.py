@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from oneleader import __version__
 from oneleader.cli.reporting import verify as report_verify
+from oneleader.report.deployed_sizes import DeployedSizes
 from oneleader.report.evidence import Evidence
 from oneleader.report.html import render_page
 from oneleader.report.markdown import render_markdown
@@ -124,7 +125,8 @@ def test_report_cannot_hide_lost_guarantees_behind_an_earlier_format(received: R
 
 
 def test_what_another_solver_chooses_does_not_decide_the_verdict(received: ReceivedReport) -> None:
-    report, evidence = received.report, Evidence(check(Source("one_vote.elect", SPEC))[0])
+    report = received.report
+    evidence = Evidence(check(Source("one_vote.elect", SPEC))[0], deployed=DeployedSizes(((3,),)))
     clauses = tuple(replace(clause, fails=None, remark="None was found.") for clause in report.proofs[0].clauses)
     node = replace(report.node, values=report.node.values | {"solver": "z3 1.0"})
     other = replace(report, tools=("z3 1.0",), node=node, proofs=(replace(report.proofs[0], clauses=clauses),))
@@ -174,7 +176,7 @@ def test_evident_fault_is_reported_alone_and_before_any_proof(
     (tmp_path / PAGE).write_text(pages[fault], encoding="utf-8")
     spec = "old.elect" if fault == "spec" else "one_vote.elect"
     result = run_cli("report", spec, "--check", tmp_path / PAGE, cwd=directory)
-    assert (result.returncode, len(result.stdout.splitlines())) == (1, 2)
+    assert (result.returncode, len(result.stdout.splitlines())) == (1, 3)
 
 
 @pytest.mark.parametrize(
@@ -209,6 +211,6 @@ def test_report_of_an_edited_production_prints_on_five_pages(tmp_path: Path) -> 
     assert stored.report.changes.baseline.name == "production"
     content = render_pdf(render_page(stored.report, b"", stored.measured, unfolded=True))
     assert 0 < len(re.findall(rb"/Type /Page\b", content)) <= 5
-    opening = stored.text.partition('<section class="question">')[0]
+    opening = stored.text.partition('<section class="question')[0]
     assert 'id="not-claimed"' in opening
     assert len(re.findall(rb"/Type /Page\b", render_pdf(opening))) == 1

@@ -100,8 +100,8 @@ def test_property_has_the_mark_of_its_weakest_cell_in_every_form():
     assert marks["far"] == ("unknown", ["checked", "unknown"])
     assert [own.answer for own in report.edit.claims] == [report.properties[-1].answer] == ["not decided"]
     shown = [mark for row in report.overview.rows for mark in row.marks]
-    assert re.findall(r'<td class="answer \w+">([a-z ]+)</td>', received.text.partition("</table>")[0]) == shown
-    assert "| `far` | checked | unknown |" in render_markdown(report, ())
+    assert re.findall(r'<td class="answer [\w ]+">([a-z ]+)</td>', received.text.partition("</table>")[0]) == shown
+    assert re.search(r"^\| `far`.* \| checked \| unknown \|$", render_markdown(report, ()), re.MULTILINE)
     assert run_cli("report", "--check", "out.html").returncode == 0
 
 
@@ -112,7 +112,7 @@ def test_cells_of_a_check_that_was_left_out_say_so():
     )
     assert (result.returncode, [row.marks for row in received.report.overview.rows]) == (
         0,
-        [("checked", "not checked")],
+        [("not checked", "checked")],
     )
 
 

@@ -166,7 +166,7 @@ def test_search_stopped_by_time_limit_resumes(commands: Commands, command: str) 
 def test_report_and_report_check_resume(commands: Commands, counting: str) -> None:
     report = str(commands.here / "report.html")
     assert commands.goes_on("report", counting, "--with", "all", "--out", report, until=(SIGKILL, 40)).status == HOLDS
-    assert "the report holds" in commands.goes_on("report", "--check", report, until=(SIGINT, 30)).shown
+    assert ": confirmed" in commands.goes_on("report", "--check", report, until=(SIGINT, 30)).shown
 
 
 @needs_compiler
