@@ -160,7 +160,8 @@ def _search_cluster(setup: Setup, expression: str, cluster: str, notify: Progres
 
 
 def _explain_causes(chosen: Setup, name: str, notify: ProgressCallback) -> str:
+    """Name the cluster too, because another one may violate the property with fewer faults."""
     causes = find_minimal_faults(
         chosen.protocol, chosen.check, _use_all_cores(chosen.options), name, lambda some: notify(f"trying: {some}")
     )
-    return summarize_causes(causes, name)
+    return f"for {format_cluster(chosen)}: {summarize_causes(causes, name)}"

@@ -6,7 +6,7 @@ from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typechecking.typecheck import load
 from oneleader.tools.explorer.executed_lines import map_points_to_lines
 from oneleader.tools.explorer.frames import CAUSE, convert_for_report, convert_trace
-from oneleader.tools.explorer.settings import build_setup
+from oneleader.tools.explorer.settings import Settings, build_setup
 from oneleader.tools.explorer.steps import Replayer, conclude_run
 from tests.support.sweeps import sample_specs
 from tests.tools.explorer.specs import SPLIT_VOTE, settings
@@ -84,3 +84,40 @@ def test_only_a_needed_fault_is_a_cause_and_key_steps_are_marked_only_among_othe
     assert (len(trace), [frame.number for frame in run.frames if CAUSE in frame.notes]) == (len(keys), [3])
     assert any(frame.is_key is True for frame in run.frames) == has_key_steps
     assert ["node2 crashes and restarts" in reason for reason in run.ending.reasons] == [True, False, False]
+
+
+ORDERED = """protocol ordered
+process node:
+    sent: bool = false
+    warned: bool = false
+    done: bool = false
+message hello()
+message warn()
+message go()
+network: loss
+action begin if not sent:
+    sent := true
+    broadcast hello()
+    broadcast warn()
+    broadcast go()
+on hello() from sender:
+    pass
+on warn() from sender:
+    warned := true
+on go() from sender:
+    done := true
+check quick: 2 nodes, channel <= 3
+"""
+
+
+@pytest.mark.parametrize(("claim", "causes"), [("not done", []), ("done implies warned", [2])])
+def test_loss_is_no_cause_if_the_violation_also_follows_the_delivery(claim, causes) -> None:
+    keys = (
+        "node1: action begin",
+        "warn() from node1 to node2 is lost",
+        "node2 receives hello() from node1",
+        "node2 receives go() from node1",
+    )
+    model = build_setup(Settings(name="p", text=f"{ORDERED}safety claim: {claim}\n")).model
+    run = convert_trace(conclude_run(Replayer(model).replay(keys).trace))
+    assert (run.ending.violation, [frame.number for frame in run.frames if CAUSE in frame.notes]) == (True, causes)

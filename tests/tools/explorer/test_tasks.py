@@ -64,6 +64,18 @@ def test_causes_task_finds_minimal_fault_set() -> None:
     assert found.headline.endswith("one_leader_per_token requires restart")
 
 
+def test_causes_name_their_cluster_because_another_one_needs_no_fault() -> None:
+    text = (
+        "protocol p\nprocess node:\n    durable count: int 0..2 = 0\n    used: bool = false\nfaults: restart\n"
+        "action up if not used and count < 2:\n    used := true\n    count := count + 1\n"
+        "safety low: count < 2 and size({n in node if n.count > 0}) < 2\ncheck one: 1 node\ncheck two: 2 nodes\n"
+    )
+    for cluster, needs_restart in (("1 node", True), ("2 nodes", False)):
+        task = Task(kind="causes", settings=Settings(name="p", text=text, run_within=cluster), goal="low")
+        headline = run_task(task, lambda _: None).headline
+        assert (cluster in headline, "restart" in headline) == (True, needs_restart)
+
+
 def test_state_map_groups_states_by_chosen_variable() -> None:
     keys = ("node1: timeout election",)
     few = answer("map", "ring", "role", within="2 nodes")
