@@ -46,6 +46,9 @@ class SpecFile:
 
     def save(self, edit: Edit) -> SaveOutcome:
         """Write the text, unless that would overwrite a change that the page has not seen."""
+        if (position := edit.text.find("\0")) >= 0:  # No command could read the file again, and neither could the page.
+            line = edit.text.count("\n", 0, position) + 1
+            raise ValueError(f"line {line} has an invisible NUL character; delete the line and type it again")
         try:
             with self._saving:
                 return self._save(edit)

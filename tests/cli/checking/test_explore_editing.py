@@ -1,13 +1,17 @@
 """In Chromium, the explorer loses no edit and no secret, and shows no result of an earlier spec."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Thread
 
 import pytest
 from playwright import sync_api
 
+from oneleader import api
+from oneleader.modelcheck.replay.trace_writer import write_trace
+from oneleader.tools.explorer.permalink import encode_permalink
+from oneleader.tools.explorer.settings import Settings
 from tests.cli.checking.explore_support import (
     PATIENCE,
     browser,
@@ -44,6 +48,16 @@ def return_to(page: sync_api.Page) -> None:
 def save(page: sync_api.Page) -> None:
     with page.expect_response("**/file"):
         page.keyboard.press("Control+s")
+
+
+def hold_next(page: sync_api.Page, endpoint: str, act: Callable[[], object]) -> sync_api.Route:
+    """Act, and return the resulting request, which the server does not get until it is continued."""
+    held = []
+    page.route(f"**/{endpoint}", lambda route: held.append(route), times=1)
+    act()
+    while not held:
+        page.wait_for_timeout(50)
+    return held[0]
 
 
 def choose_size(page: sync_api.Page, size: str) -> None:
@@ -101,21 +115,18 @@ def test_reload_is_announced_and_cannot_be_undone(opened):
     page.keyboard.press("Control+z")
     save(page)
     page.locator("#table", has_text="theirs").wait_for(state="attached")
+    assert page.get_by_role("button", name="Download the previous text").count() == 0
     assert (file.read_text(), page.wrong) == (both, [])
 
 
 def test_second_save_waits_for_the_first_and_finds_no_conflict(opened):
     page, file = opened(SOUND)
-    held = []
-    page.route("**/file", lambda route: held.append(route), times=1)
     type_at_top(page, "# one\n")
-    page.keyboard.press("Control+s")
-    while not held:
-        page.wait_for_timeout(50)
+    first = hold_next(page, "file", lambda: page.keyboard.press("Control+s"))
     page.keyboard.press("Control+s")
     type_at_top(page, "# two\n")
     page.keyboard.press("Control+s")
-    held[0].continue_()
+    first.continue_()
     page.get_by_text("Saved ").wait_for()
     page.locator("#verdict.holds").wait_for()
     assert (file.read_text(), page.locator("#told .wrong").count()) == ("# two\n# one\n" + SOUND, 0)
@@ -266,3 +277,74 @@ def test_link_in_another_site_opens_the_explorer_whose_secret_never_reaches_that
     assert len(other_site.requests) >= 4 and not any(secret in request for request in other_site.requests)
     assert page.context.cookies() == []
     page.context.close()
+
+
+def test_late_replay_of_a_broken_text_is_no_counterexample_to_the_restored_one(opened):
+    page, _ = opened(SOUND)
+    page.locator("#verdict.holds").wait_for()
+    late = hold_next(page, "run", lambda: replace_text(page, SOUND + "safety positive: count > 0\n"))
+    replace_text(page, SOUND)
+    page.locator("#verdict.holds").wait_for()
+    with page.expect_request("**/steps"):  # The page asks for them when it displays a run.
+        late.continue_()
+    assert (page.locator("#verdict").get_attribute("class"), page.wrong) == ("holds", [])
+
+
+def test_trace_that_opens_during_an_edit_is_judged_by_the_edited_spec(opened, tmp_path):
+    broken = SOUND + "safety zero: count == 0\n"
+    (trace := tmp_path / "run.json").write_text(write_trace(api.check(api.parse(broken)).counterexample.trace))
+    page, _ = opened(broken)
+    page.locator("#verdict.violated").wait_for()
+    late = hold_next(page, "open", lambda: page.locator("#files").set_input_files(trace))
+    replace_text(page, SOUND)
+    page.locator("#verdict.holds").wait_for()
+    late.continue_()
+    page.locator("#told p").wait_for()
+    assert (page.locator("#verdict").get_attribute("class"), page.wrong) == ("holds", [])
+
+
+@pytest.mark.parametrize("unsaved", ["", "# unsaved\n"], ids=["reload", "merge"])
+def test_saved_edit_that_another_editor_overwrites_can_be_downloaded(opened, unsaved):
+    page, file = opened(SOUND)
+    replace_text(page, SOUND + "# mine\n")
+    save(page)
+    file.write_text(SOUND)
+    if unsaved:
+        type_at_top(page, unsaved)
+    return_to(page)
+    if unsaved:
+        page.get_by_role("button", name="Merge both versions").click()
+    expect(page.locator(".cm-content")).not_to_contain_text("# mine")
+    if not unsaved:  # A further change on disk replaces none of the page's work.
+        file.write_text(CANDIDATES)
+        return_to(page)
+        expect(page.locator(".cm-content")).to_contain_text("candidates")
+    type_at_top(page, "# later\n")
+    with page.expect_download() as download:
+        page.get_by_role("button", name="Download the previous text").click()
+    assert (download.value.path().read_text(), page.wrong) == (unsaved + SOUND + "# mine\n", [])
+
+
+def test_file_that_has_become_unreadable_is_reported_until_it_is_repaired(opened):
+    page, file = opened(SOUND)
+    page.locator("#verdict.holds").wait_for()
+    file.write_text(FAILING["second check"], encoding="utf-16")
+    return_to(page)
+    expect(page.locator("#told .wrong")).to_contain_text("UTF-8")
+    file.write_text(SOUND)
+    return_to(page)
+    expect(page.locator("#told .wrong")).to_have_count(0)
+    assert page.wrong == []
+
+
+def test_time_of_a_link_can_be_cleared_in_an_untimed_spec(opened):
+    page, _ = opened(SOUND)
+    page.locator("#verdict.holds").wait_for()
+    link = encode_permalink(Settings(name="", text="", timed="tick soon"), "", (), 0)
+    page.evaluate("(link) => { location.hash = link; }", link)
+    page.locator("#verdict.wrong").wait_for()
+    page.locator("#assumed").click()
+    page.get_by_label("Time", exact=True).fill("")
+    page.keyboard.press("Enter")
+    page.locator("#verdict.holds").wait_for()
+    assert page.wrong == []

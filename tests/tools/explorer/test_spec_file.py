@@ -38,6 +38,13 @@ def test_save_into_a_deleted_folder_names_the_file(tmp_path):
         file.save(EDIT)
 
 
+def test_text_that_could_not_be_read_again_is_not_saved(tmp_path):
+    (path := tmp_path / "my.elect").write_text("old\n")
+    with pytest.raises(ValueError, match="line 2"):
+        SpecFile(path, write_spec).save(Edit(text="new\n# \0\n", before="old\n"))
+    assert path.read_text() == "old\n"
+
+
 def lines(letters: str) -> str:
     markers = {"<": CONFLICT_START, "=": CONFLICT_MIDDLE, ">": CONFLICT_END}
     return "".join(markers.get(letter, f"{letter}\n") for letter in letters)

@@ -28,6 +28,13 @@ let offered = [], about = "", spec = null;
 // Everything that a verdict depends on.
 const basis = () => JSON.stringify([settings.text, ...Object.keys(OVERRIDES).map((name) => settings[name])]);
 
+// Ask for a run, and ask again if the spec or the settings have changed by the time of the reply.
+async function askForRun(what, question) {
+    const before = basis();
+    const found = await ask(what, { settings, ...question });
+    return before === basis() ? found : askForRun(what, question);
+}
+
 // Status messages ---------------------------------------------------------------------------------------------------
 
 const tell = messages(element("told"));
@@ -137,7 +144,7 @@ function display(found, at) {
 // Take the steps with these keys, as far as they are enabled. Return the reason if there is no run at all.
 async function follow(wanted, at = Infinity) {
     const request = ++shownRuns;
-    const found = await ask("run", { settings, keys: wanted });
+    const found = await askForRun("run", { keys: wanted });
     if (request !== shownRuns) return "";  // A late reply must not replace a run that was requested after it.
     if (found.what === "refused") return why(found);
     display(found, at);
@@ -347,7 +354,7 @@ element("files").addEventListener("change", async () => {
     const files = await Promise.all([...element("files").files].map(async (file) => [file.name, await file.text()]));
     element("files").value = "";
     if (!files.length) return;
-    const found = await ask("open", { settings, files });
+    const found = await askForRun("open", { files });
     if (found.what === "refused") {
         tell("open", why(found), true);
         return;
@@ -382,7 +389,7 @@ async function visit() {
     const isOtherSpec = found.spec !== (await ask("spec", settings)).sha256;
     let refusal = "";
     if (found.trace) {
-        const opened = await ask("open", { settings, files: [["the link", found.trace]] });
+        const opened = await askForRun("open", { files: [["the link", found.trace]] });
         if (opened.what === "refused") refusal = why(opened);
         else display({ run: opened.run, keys: null, trace: found.trace }, found.at);
     } else {

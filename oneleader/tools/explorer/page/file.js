@@ -3,11 +3,19 @@ import { download } from "./download.js";
 import { make } from "./elements.js";
 import { ask, why } from "./server.js";
 
+// Whether `after` has all lines of `before`, in their order.
+function keepsLines(before, after) {
+    const lines = after.split("\n");
+    let next = 0;
+    return before.split("\n").every((line) => (next = lines.indexOf(line, next) + 1) > 0);
+}
+
 // `path` is null for a built-in spec, whose edits are saved as a copy called `copy`. `problem` says why the
 // file could not be read when the page was loaded.
 export function specFile({ path, copy, editor, saveButton, tell, problem }) {
     let saved = editor.text;  // the content of the file when the page last read or wrote it
     let isMissing = Boolean(problem);
+    let hasOwnWork = false;  // whether the text has edits from this page, saved or not
     let queue = Promise.resolve();
 
     // Each request must start from the result of the one before it.
@@ -20,9 +28,21 @@ export function specFile({ path, copy, editor, saveButton, tell, problem }) {
         saveButton.disabled = Boolean(path) && !isMissing && editor.text === saved;
     }
 
+    // An editor with an old buffer overwrites what this page has saved, so the page may have the only copy.
+    function offerPrevious(previous) {
+        tell("previous", "A change on disk has replaced lines of the text that you edited here.", false, [
+            button("Download the previous text", () => download(previous, "text/plain", copy)),
+            button("Dismiss", () => tell("previous")),
+        ]);
+    }
+
     function load(text, content) {
+        const isAtRisk = hasOwnWork && !keepsLines(editor.text, text);
+        const keepsOwnWork = text !== content || (hasOwnWork && !isAtRisk);
+        if (isAtRisk) offerPrevious(editor.text);
         saved = content;
         editor.load(text);
+        hasOwnWork = keepsOwnWork;
         tell("file");
         update();
     }
@@ -33,7 +53,9 @@ export function specFile({ path, copy, editor, saveButton, tell, problem }) {
 
     async function refresh() {
         const content = await ask("saved");
-        if (content?.what === "refused") return;  // A save reports the reason.
+        const isRefused = content?.what === "refused";
+        tell("read", isRefused ? `This page may be out of date, because it cannot read the file: ${why(content)}` : "", true);
+        if (isRefused) return;
         if (content === null) tell("file", `${path} has been deleted. Save the spec to write it again.`, true);
         else if (isMissing) tell("file");
         isMissing = content === null;
@@ -56,6 +78,7 @@ export function specFile({ path, copy, editor, saveButton, tell, problem }) {
         } else if (outcome !== "conflict") {
             saved = text;
             isMissing = false;
+            tell("read");
             tell("file");
             update();
             if (editor.text === saved) tell("saved", `Saved ${path}${outcome === "recreated" ? ", which had been deleted" : ""}.`);
@@ -102,6 +125,7 @@ export function specFile({ path, copy, editor, saveButton, tell, problem }) {
 
     return {
         edited() {
+            hasOwnWork = true;
             tell("saved");
             update();
         },

@@ -85,7 +85,7 @@ export function world(form, summary, changed) {
             form.querySelector("#constants").hidden = !spec.given && !now.given;
             form.given.placeholder = spec.given;
             form.given.value = now.given;
-            timed.hidden = !own.time;
+            timed.hidden = !own.time && !now.timed;
             form.timed.value = now.timed || own.time;
             summary.parentElement.hidden = false;
             tell();
