@@ -1,6 +1,6 @@
 """Store the facts of the ledger as a report's findings, which are data and contain none of the checker's sentences."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from oneleader.modelcheck.evidence.facts import Fact, Method, Proved, Searched, Tested
 from oneleader.modelcheck.evidence.outcome import Status
@@ -11,6 +11,7 @@ from oneleader.modelcheck.liveness.results import LeadsToResult
 from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof, split_goal
 from oneleader.modelcheck.search.conditions import list_other_stalls
 from oneleader.modelcheck.search.verdict import Exploration, collect_full_links, collect_needs, list_partial_stays
+from oneleader.modelcheck.semantics.model import Model
 from oneleader.report.claims import describe_proof_environment
 from oneleader.report.evidence import UNCOVERED, Evidence
 from oneleader.report.limits import disclaim_idle_inputs
@@ -25,7 +26,7 @@ from oneleader.report.phrases import (
 )
 from oneleader.report.proofs import get_excluded_faults
 from oneleader.report.properties import NO_DEADLINE, describe_timers
-from oneleader.spec.protocol import FaultKind, Property, PropertyKind
+from oneleader.spec.protocol import FaultKind, Property, PropertyKind, Protocol
 
 UNFINISHED_CHECK = "unfinished check"
 """The name of the finding that a check has not excluded vacuity. Like `UNCOVERED`, it has no size."""
@@ -109,12 +110,7 @@ def _state_searches(evidence: Evidence, cell: Cell, claim: Property | None, sear
     alike = [search for search in searches if list_faults(search) == list_faults(hardest)]
     model = hardest.model
     conditions = [*_state_exclusion(excluded), *_list_conditions(cell.name, searches)]
-    omitted = {
-        fault.kind.value for fault in protocol.faults if fault not in model.faults and fault.kind not in excluded
-    }
-    omitted |= set(protocol.network.faults) - set(model.network.faults)
-    if omitted:
-        conditions.append(state("remark.checked_without", faults=tuple(sorted(omitted))))
+    conditions += _state_omissions(protocol, model, searches, excluded)
     faults = [fault for fault in model.faults if fault.kind not in excluded]
     # A time bound brings its own network, and a goal needs only one run.
     has_environment = claim is None or (claim.within is None and claim.kind is not PropertyKind.REACHABLE)
@@ -132,6 +128,22 @@ def _state_searches(evidence: Evidence, cell: Cell, claim: Property | None, sear
         conditions=tuple(conditions),
         caveats=() if claim is None else tuple(_list_caveats(evidence, claim, searches)),
     )
+
+
+def _state_omissions(
+    protocol: Protocol, hardest: Model, searches: Sequence[Exploration], excluded: Collection[FaultKind]
+) -> Iterator[Statement]:
+    """Name the faults that the `hardest` model lacks, although the spec states a property with them."""
+
+    def list_omitted(model: Model) -> set[str]:
+        faults = (fault for fault in protocol.faults if fault not in model.faults and fault.kind not in excluded)
+        return {fault.kind.value for fault in faults} | (set(protocol.network.faults) - set(model.network.faults))
+
+    never = list_omitted(hardest).intersection(*(list_omitted(search.model) for search in searches))
+    if never:
+        yield state("remark.checked_without", faults=tuple(sorted(never)))
+    if others := list_omitted(hardest) - never:
+        yield state("condition.separately", faults=tuple(sorted(others)))
 
 
 def _state_exclusion(excluded: Iterable[FaultKind]) -> Iterator[Statement]:

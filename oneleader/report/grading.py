@@ -44,7 +44,12 @@ class Grading:
         """The deployed sizes, and then the others of the findings and the checks."""
         filled = (finding.size for finding in self.findings if finding.size)
         sizes = list_columns(self.protocol, (*filled, *self.deployed.named))
-        return list(dict.fromkeys((*self.deployed.select(sizes), *DeployedSizes().select(sizes), *sizes)))
+        return list(dict.fromkeys((*self.select_main(sizes), *DeployedSizes().select(sizes), *sizes)))
+
+    def select_main(self, sizes: Sequence[Size]) -> list[Size]:
+        """Return the deployed sizes. If no fixed size is one of them, the checks of the others are not secondary."""
+        deployed = self.deployed.select(sizes)
+        return deployed if any(None not in size for size in deployed) else list(sizes)
 
     def get_property(self, name: str) -> Property | None:
         return next((claim for claim in self.protocol.properties if claim.name == name), None)

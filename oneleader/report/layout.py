@@ -28,9 +28,14 @@ def choose_layout(grading: Grading) -> Layout:
     for name in (name for name in grading.names if name not in single):
         results = [(own.size, own.mark, own.conditions, own.limits) for own in grading.get_row(name)]
         groups.setdefault(repr(results), []).append(name)
+    invariants = {claim.name for claim in grading.protocol.properties if claim.kind is PropertyKind.INVARIANT}
     rows: list[tuple[str, ...]] = [(name,) for name in single]
     for names in groups.values():
-        rows += [tuple(names)] if len(names) > MAX_SINGLE_ROWS else [(name,) for name in names]
+        rows += (
+            [tuple(names)]
+            if len(names) > MAX_SINGLE_ROWS or invariants.issuperset(names)
+            else [(name,) for name in names]
+        )
     return Layout(rows=tuple(rows), quoted=tuple(quoted))
 
 

@@ -28,7 +28,7 @@ def build_overview(grading: Grading, layout: Layout) -> Overview:
         columns=tuple(describe_sizes(grading.protocol, [size]) for size in grading.columns),
         rows=tuple(rows),
         legend=state("overview.legend", bounds=distinct[0] if is_shared else state("overview.own_bounds")),
-        deployed_columns=len(grading.deployed.select(grading.columns)),
+        deployed_columns=len(grading.select_main(grading.columns)),
         doubts=tuple(explain_open_answer(grading)),
         layout=layout,
     )

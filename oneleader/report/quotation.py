@@ -28,12 +28,9 @@ def quote_findings(grading: Grading, names: Sequence[str], version: str) -> Quot
     results = [(result, name) for name in names for result in _list_results(grading, name)]
     distinct = sorted(list_distinct(result for result, _ in results), key=lambda result: -result.mark.rank)
     sentences = []
-    previous: Text = ""
-    for result in distinct:
-        is_repeated = bool(previous) and result.environment == previous
-        shown = result._replace(environment=state("environment.same")) if is_repeated else result
-        sentences.append(_state_result(grading, shown, [name for own, name in results if own == result]))
-        previous = result.environment
+    for previous, result in zip((None, *distinct), distinct, strict=False):
+        own_names = [name for own, name in results if own == result]
+        sentences.append(_state_result(grading, _abbreviate(result, previous), own_names))
     doubts = [state("quote.unknown", doubt=doubt) for doubt in explain_open_answer(grading)]
     parts = (*sentences, *doubts) or (state("quote.passed", protocol=grading.protocol.name),)
     # The spec's assumptions limit every result, even if the answer as a whole is unknown.
@@ -60,6 +57,15 @@ def _list_results(grading: Grading, name: str) -> Iterator[_Result]:
         own = [finding for finding in held if identify(finding) == key]
         is_bounded = any(limit.bounds for finding in own for limit in finding.limits)
         yield _Result(mark, grading.describe_scope(own), environment, conditions, is_bounded)
+
+
+def _abbreviate(result: _Result, previous: _Result | None) -> _Result:
+    """Refer to the previous sentence instead of repeating its bounds or its faults."""
+    if previous is not None and result.is_bounded and result.scope == previous.scope:
+        result = result._replace(scope=state("quote.same_scope"))
+    if previous is not None and result.environment and result.environment == previous.environment:
+        result = result._replace(environment=state("environment.same"))
+    return result
 
 
 def _state_result(grading: Grading, result: _Result, names: Sequence[str]) -> Statement:

@@ -26,7 +26,7 @@ from oneleader.report.changes import build_changes_section, find_built_in_baseli
 from oneleader.report.earlier import formulas, runs
 from oneleader.report.earlier.conversion import convert_content, convert_words
 from oneleader.report.earlier.first_leader import NO_LEADER, overlook_first_leader, starts_with_leader
-from oneleader.report.earlier.format_9 import EXAMPLE_CALLS
+from oneleader.report.earlier.format_9 import remove_example_calls
 from oneleader.report.earlier.formats import (
     FIRST_FORMAT_WITH_EDIT,
     FIRST_FORMAT_WITH_FINDINGS,
@@ -41,12 +41,10 @@ from oneleader.report.html import render_page
 from oneleader.report.model import (
     FORMAT,
     CheckSection,
-    Overview,
     Report,
     Statement,
     StepDuration,
     Text,
-    state,
 )
 from oneleader.report.properties import NEEDS_INPUTS
 from oneleader.report.random_figures import adopt_random_figures
@@ -154,6 +152,8 @@ def parse_report(text: str) -> ReceivedReport:
         raise InvalidReportError(f"the report's data is corrupt, or has an unsupported format: {problem}") from None
     if report.overview is None and (report.format >= FIRST_FORMAT_WITH_TABLE or received.wording == load_wording()):
         raise InvalidReportError("the report's data is corrupt: it has no table")
+    if not report.claims:
+        raise InvalidReportError("the report's data is corrupt: it has no claim")
     return received
 
 
@@ -286,10 +286,21 @@ def _compare_across_builds(received: ReceivedReport, computed: Report, protocol:
         computed = convert_words(computed, protocol, stored.format, wording)
     else:
         unconfirmed.append(f"the page's wording is not known to be that of {stored.made_by}")
-    stored_claims, computed_claims = _extract_claims(stored), _extract_claims(computed)
+    # Only the words count, so a later release may give a statement further values for its own phrase.
+    is_worded = stored.format >= FIRST_FORMAT_WITH_FINDINGS and _is_wording_known(received)
+
+    def extract(report: Report) -> dict[str, Any]:
+        if stored.format < FIRST_FORMAT_WITH_FINDINGS:
+            return _extract_claims(remove_example_calls(report))
+        return _extract_claims(wording.apply(msgspec.structs.replace(report, findings=())) if is_worded else report)
+
+    stored_claims = extract(stored)
+    computed_claims = extract(computed)
     if stored.environment is not None and computed.environment is not None:
         adopted_figures = adopt_random_figures(computed.environment, stored.environment)
-        computed_claims["environment"] = msgspec.to_builtins(adopted_figures)
+        computed_claims["environment"] = msgspec.to_builtins(
+            wording.apply(adopted_figures) if is_worded else adopted_figures
+        )
     if stored_claims["compared"] and computed_claims["compared"]:
         overlooks_leader = stored.format < FIRST_FORMAT_WITH_TABLE and starts_with_leader(protocol)
         _adopt_weaker_figures(
@@ -378,7 +389,7 @@ def _extract_claims(report: Report) -> dict[str, Any]:
         "runs": len(report.runs),
         # The page does not show this table, whose conditions and reasons are in the words of the model checker.
         "table": [[row.property, row.mark, [[cell.sizes, cell.mark] for cell in row.cells]] for row in report.table],
-        "overview": report.overview and _remove_examples(report.overview),
+        "overview": report.overview,
         "compared": compared and [compared.columns, [row.figures for row in compared.rows[:EXACT_COMPARISON_ROWS]]],
         "environment": report.environment,
         "simulated": report.simulated and {"failed": bool(report.simulated.wrong)},
@@ -391,19 +402,6 @@ def _extract_claims(report: Report) -> dict[str, Any]:
         "mutants": sorted([mutant.line, mutant.after, mutant.answer] for mutant in report.mistakes),
     }
     return {name: msgspec.to_builtins(value) for name, value in claims.items()}
-
-
-def _remove_examples(overview: Overview) -> Overview:
-    """Return the overview without the calls that illustrate a condition in formats 8 and 9."""
-
-    def remove(text: Text) -> Text:
-        if isinstance(text, str):
-            return EXAMPLE_CALLS.sub("", text)
-        inner = text.values.get("text")
-        return state(text.kind, **text.values | {"text": remove(inner)}) if isinstance(inner, str) else text
-
-    rows = (msgspec.structs.replace(row, conditions=tuple(map(remove, row.conditions))) for row in overview.rows)
-    return msgspec.structs.replace(overview, rows=tuple(rows))
 
 
 def _list_searched_sizes(check: CheckSection) -> list[tuple[Text, list[str]]]:

@@ -141,6 +141,9 @@ def test_checked_claim_has_only_the_bounds_of_the_search_with_its_faults():
     assert ["channel <= 1" in limit.bounds for limit in finding.limits] == [True]
     (finding,) = grade(Evidence(LEASE, (verdict(LEASE, easy),))).get_row(LEADS)
     assert list_kinds(finding.conditions, "remark.") == ["remark.checked_without"]
+    other = make_exploration(LEASE, sizes, without=frozenset({FaultKind.DRIFT}))
+    (finding,) = grade(Evidence(LEASE, (verdict(LEASE, easy, other),))).get_row(LEADS)
+    assert list_kinds(finding.conditions, "") == ["condition.separately"]
 
 
 def test_claim_quotes_the_assumptions_even_if_the_verdict_is_unknown():

@@ -234,11 +234,12 @@ def test_unknown_statement_is_rejected(report: Report) -> None:
     assert compare_reports(parse_report(page), report, Evidence(PROTOCOL)).wrong
 
 
-@pytest.mark.parametrize("damage", ["", "<html></html>", '"made_by":1', "base64"])
+@pytest.mark.parametrize("damage", ["", "<html></html>", '"made_by":1', "base64", "claims"])
 def test_parse_report_rejects_invalid_input(attached: Report, damage: str) -> None:
     made = render_page(attached, b"certificate", ())
     texts = {
         '"made_by":1': made.replace(f'"made_by":"{attached.made_by}"', damage),
+        "claims": made.replace(',"not_claimed":', ',"claims":[],"not_claimed":'),
         "base64": made.replace("base64,", "base64,="),
     }
     with pytest.raises(InvalidReportError):

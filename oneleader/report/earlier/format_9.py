@@ -32,7 +32,7 @@ from oneleader.spec.protocol import PropertyKind, Protocol
 MAX_NAMES = 5
 """The most properties that a row names. The section on the properties lists all of them."""
 LATER_GAPS = ("not_claimed.rewritten", "not_claimed.redefined", "not_claimed.removed", "not_claimed.leader")
-EXAMPLE_CALLS = re.compile(r", as in `[\w(), ]+`(?: and `[\w(), ]+`)*")
+EXAMPLE_CALLS = re.compile(r", as in(?:(?: and)? `\w+\((?:\w+(?:, \w+)*)?\)`)+")
 """The calls that illustrate a condition, which depend on the order of a search."""
 
 
@@ -49,6 +49,19 @@ def convert_to_format_9(report: Report, evidence: Evidence) -> Report:
         findings=(),
         promises=(),
     )
+
+
+def remove_example_calls(report: Report) -> Report:
+    def remove(text: Text) -> Text:
+        if isinstance(text, str):
+            return EXAMPLE_CALLS.sub("", text)
+        inner = text.values.get("text")
+        return replace(text, values=text.values | {"text": remove(inner)}) if isinstance(inner, str) else text
+
+    if report.overview is None:
+        return report
+    rows = (replace(row, conditions=tuple(map(remove, row.conditions))) for row in report.overview.rows)
+    return replace(report, overview=replace(report.overview, rows=tuple(rows)))
 
 
 def build_claims(evidence: Evidence, table: Table, version: str) -> tuple[QuotableClaim, ...]:

@@ -13,7 +13,7 @@ from oneleader.modelcheck.decide.request import Request
 from oneleader.modelcheck.decide.timely_plans import OUTAGES
 from oneleader.modelcheck.evidence.table import Mark
 from oneleader.modelcheck.search.options import Options
-from oneleader.report import build
+from oneleader.report import build, quotation
 from oneleader.report.deployed_sizes import DeployedSizes
 from oneleader.report.environment import derive_pace
 from oneleader.report.evidence import Evidence
@@ -121,6 +121,13 @@ def test_release_with_other_sentences_and_another_layout_needs_no_converter(rece
     phrases = load_wording().phrases | {"quote.proved": "{properties:and}, as proved for {scope}"}
     wording = replace(load_wording(), phrases=phrases)
     monkeypatch.setitem(RELEASED_ASSETS, OTHER_BUILD, _hash_assets(render_page(report, b"", (), wording=wording)))
+    state_result = quotation._state_result
+
+    def add_value(*arguments):
+        text = state_result(*arguments)
+        return replace(text, values=text.values | {"later": state("quote.added_later")})
+
+    monkeypatch.setattr(quotation, "_state_result", add_value)
     exclusions = build.list_exclusions
     monkeypatch.setattr(build, "list_exclusions", lambda own: (*exclusions(own), state("not_claimed.added_later")))
     monkeypatch.setattr("oneleader.cli.reporting.verify.summarize_report", lambda *_: ())
