@@ -3,9 +3,11 @@
 from collections.abc import Collection
 from functools import cached_property
 
+from oneleader.modelcheck.evidence.facts import Size
 from oneleader.modelcheck.evidence.table import Answer, Table
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.render.overlap import OverlapWarning, warn_of_overlap
+from oneleader.modelcheck.render.verdict_table import select_main_sizes
 from oneleader.modelcheck.search.random_runs.walks import WalkViolation
 from oneleader.modelcheck.search.verdict import Exploration, Verdict, list_timely_results
 from oneleader.modelcheck.semantics.model import Model
@@ -54,6 +56,10 @@ class Findings:
     @property
     def is_cut_off(self) -> bool:
         return self.is_out_of_time or (self.is_interrupted and self.answer is Answer.UNKNOWN)
+
+    @property
+    def main_sizes(self) -> list[Size]:
+        return self.table.sizes if self.has_chosen_sizes else select_main_sizes(self.table)
 
     @property
     def explorations(self) -> list[Exploration]:

@@ -57,20 +57,24 @@ def _state_bounded_answer(findings: Findings) -> str:
         case Answer.UNKNOWN:
             return f"unknown ({findings.decisive.reason}){_mention_proof(findings, ', but')}"
         case Answer.HOLDS:
-            return _state_success(findings, findings.explorations, findings.explorations)
+            return _state_success(findings)
         case _:
             assert_never(findings.answer)
 
 
-def _state_success(findings: Findings, passed: Sequence[Exploration], planned: Sequence[Exploration]) -> str:
+def _state_success(findings: Findings) -> str:
     """Say for which sizes the properties hold, and which of them hold with less than the others."""
-    text = f"{Answer.HOLDS.value} for {describe_clusters(passed)}"
-    if chosen := describe_fixed_constants(passed[0].model):
-        text += f" (only for {chosen})"
-    limits = list(_list_limits(passed, planned))
+    searches = findings.explorations
+    limits = list(_list_limits(searches, searches))
     if names := dict.fromkeys(item.premise.name for verdict in findings.verdicts for item in verdict.unmet_premises):
         limits.append(f"{join_words(names)} may be vacuous")
-    return text + _mention_proof(findings, ", and") + (f", but {', and '.join(limits)}" if limits else "")
+    exceptions = f", but {', and '.join(limits)}" if limits else ""
+    return f"{_state_scope(searches)}{_mention_proof(findings, ', and')}{exceptions}"
+
+
+def _state_scope(searches: Sequence[Exploration]) -> str:
+    chosen = describe_fixed_constants(searches[0].model)
+    return f"{Answer.HOLDS.value} for {describe_clusters(searches)}" + (f" (only for {chosen})" if chosen else "")
 
 
 def _mention_proof(findings: Findings, conjunction: str) -> str:
@@ -122,15 +126,12 @@ def _state_unfinished(findings: Findings) -> str:
         text += f" for {describe_clusters(search for search in searches if search.model.sizes in open_sizes)}"
     text += ", because the time was up" if findings.is_out_of_time else f" ({findings.decisive.reason})"
     so_far = "; in the checks that ran," if findings.unrun_count else "; so far,"
-    if passed:
-        return f"{text}{so_far} it {_state_success(findings, passed, searches)}"
+    if any(search.model.sizes in findings.main_sizes for search in passed):
+        limits = " (with the limits above)" if any(_list_limits(passed, searches)) else ""
+        return f"{text}{so_far} it {_state_scope(passed)}{limits}{_mention_proof(findings, ', and')}"
     if proof := _mention_proof(findings, "; so far,"):
         return text + proof
-    if not safe:
-        return text
-    chosen = describe_fixed_constants(safe[0].model)
-    scope = describe_clusters(safe) + (f" (only for {chosen})" if chosen else "")
-    return f"{text}{so_far} safety {Answer.HOLDS.value} for {scope}"
+    return f"{text}{so_far} safety {_state_scope(safe)}" if safe else text
 
 
 def _has_safety(search: Exploration) -> bool:

@@ -8,7 +8,7 @@ from oneleader.modelcheck.evidence.facts import Size
 from oneleader.modelcheck.evidence.table import Table
 from oneleader.modelcheck.render.columns import merge_sizes
 from oneleader.modelcheck.render.labels import summarize_properties
-from oneleader.modelcheck.semantics.properties import FAILURE
+from oneleader.modelcheck.semantics.properties import FAILURE, property_names
 from oneleader.spec.protocol import PropertyKind, Protocol
 
 NOT_CHECKED = "not checked"
@@ -41,8 +41,13 @@ def select_main_sizes(table: Table) -> list[Size]:
     return main if any(None not in size for size in main) else table.sizes
 
 
-def format_differences(table: Table, width: int, main: Collection[Size] = ()) -> Iterator[str]:
-    """Yield the table if the mark of some property depends on the size. Properties with the same marks share a line."""
+def format_differences(
+    table: Table, width: int, main: Collection[Size] = (), own_rows: Collection[str] = ()
+) -> Iterator[str]:
+    """Yield the table if the mark of some property depends on the size. Properties with the same marks share a line.
+
+    The `main` sizes come first. `own_rows` has the claims that a command adds to the properties of the spec.
+    """
     names = list_claim_rows(table)
     if all(len({cell.mark for cell in table.get_row(name)}) == 1 for name in names):
         return
@@ -51,13 +56,14 @@ def format_differences(table: Table, width: int, main: Collection[Size] = ()) ->
     for name in names:
         cells = (table.get_cell(name, size) for size in sizes)
         groups.setdefault(tuple(cell.mark.value if cell else NOT_CHECKED for cell in cells), []).append(name)
-    rows = [(label, marks) for marks, own in groups.items() for label in _label_rows(table.protocol, own)]
+    rows = [(label, marks) for marks, own in groups.items() for label in _label_rows(table.protocol, own, own_rows)]
     yield from format_marks(table.protocol, sizes, rows, width)
 
 
-def _label_rows(protocol: Protocol, names: Sequence[str]) -> list[str]:
-    """Name or count some properties. As in the claims, the absence of runtime errors appears only if it is alone."""
-    shown = [name for name in names if name != FAILURE] or names
+def _label_rows(protocol: Protocol, names: Sequence[str], own_rows: Collection[str]) -> list[str]:
+    """Name or count some properties. As in the claims, runtime errors and the prover's lemmas appear only if alone."""
+    stated = {*property_names(protocol), *own_rows} - {FAILURE}
+    shown = [name for name in names if name in stated] or names
     return summarize_properties(protocol, shown, max_named=1).split(", ")
 
 

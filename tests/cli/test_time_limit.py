@@ -139,7 +139,15 @@ def test_unfinished_check_names_what_a_finished_size_leaves_out(stages):
     stages.slow = lambda _, subject: subject == "5 nodes"
     result = run_cli("check", "my.elect", "--jobs", "1")
     assert result.returncode == 3
-    assert "kept is not checked for 4 nodes" in result.stdout.splitlines()[-1]
+    assert "kept (not checked for 4 nodes" in " ".join(result.stdout.split())
+    assert "with the limits above" in result.stdout.splitlines()[-1]
+
+
+def test_unfinished_check_does_not_present_a_size_that_nobody_deploys(stages):
+    stages.slow = lambda _, subject: subject == "4 nodes"
+    Path("my.elect").write_text(SPEC.replace("2, 3 nodes", "2 nodes"))
+    result = run_cli("check", "my.elect", "--jobs", "1")
+    assert (result.returncode, "it holds" in result.stdout.splitlines()[-1]) == (3, False)
 
 
 def test_unfinished_check_still_lists_one_leader_at_a_time_as_not_covered(stages):

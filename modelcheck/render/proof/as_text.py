@@ -64,7 +64,7 @@ from oneleader.modelcheck.render.verdict_table import format_differences
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.analysis.time_assumptions import suggest_smaller_tick, warn_of_unused_timing
-from oneleader.spec.protocol import Compare, Everyone, Protocol, Row, Size
+from oneleader.spec.protocol import LIVENESS_KINDS, Compare, Everyone, Protocol, Row, Size
 from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.types import NAT
 
@@ -134,7 +134,7 @@ def summarize_proof(
     context = (
         format_heading(proof.original),
         *format_claims((replace(claim, mark=Mark.PROVED.value) for claim in claims), width),
-        *(format_differences(table, width) if table is not None and has_proof else ()),
+        *(format_differences(_omit_unproved_liveness(table), width) if table is not None and has_proof else ()),
         *format_section("Faults", [summarize_proof_faults(proof)] if claims and has_proof else (), width),
         *format_assumptions("Assumptions", list_assumptions(proof, failure), width),
         *format_briefly("Not covered", list_gaps(proof, failure), width),
@@ -147,6 +147,13 @@ def summarize_proof(
     is_reportable = is_proved and not list_unassumed_faults(proof)
     advice = [f"Run `{command}`, or pass -v for details."] if is_reportable else []
     return Summary(context, tuple(_explain_answer(proof, failure, found_count, advice, width)))
+
+
+def _omit_unproved_liveness(table: Table) -> Table:
+    """Leave out the properties that the summary leaves to `check`, although a brief check has filled some cells."""
+    liveness = {claim.name for claim in table.protocol.properties if claim.kind in LIVENESS_KINDS}
+    omitted = liveness - {cell.name for cell in table.cells if cell.mark is Mark.PROVED}
+    return replace(table, cells=tuple(cell for cell in table.cells if cell.name not in omitted))
 
 
 def _has_proof(proof: Proof, failure: ProofFailure | None) -> bool:

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import assert_never
 
 from oneleader.modelcheck.base.words import join_words
-from oneleader.modelcheck.evidence.facts import Method
+from oneleader.modelcheck.evidence.facts import Method, Size
 from oneleader.modelcheck.evidence.table import Answer, Cell, Mark, Table
 from oneleader.modelcheck.render.columns import merge_sizes
 from oneleader.modelcheck.render.labels import name_property
@@ -27,14 +27,16 @@ def state_answer(comparison: Comparison, table: Table) -> str:
             if first.name == ELECTIONS:
                 return f"violated ({first.reason})"
             own = [cell for cell in table.violations if cell.name == first.name]
-            return f"violated ({name_property(first.name)} fails with {_name_sizes(table, own, 'with')})"
+            return f"violated ({name_property(first.name)} fails with {_name_sizes(comparison, own)})"
         case Answer.UNKNOWN:
             cells = [cell for cell in table.cells if cell.is_open]
-            scope = f" for {_name_sizes(table, cells, 'for')}" if cells else ""
+            scope = f" for {_name_sizes(comparison, cells)}" if cells else ""
+            is_proved = all(size.is_proved for size in comparison.all_sizes)
+            known = f"; so far, {_state_safety(comparison)}" if is_proved else ""
             if comparison.is_out_of_time:
-                return f"unknown{scope}, because the time was up"
+                return f"unknown{scope}, because the time was up{known}"
             reason = next(filter(None, (*(cell.reason for cell in cells), *table.unfinished)), "")
-            return f"unknown{scope}" + (f" ({reason})" if reason else "")
+            return f"unknown{scope}{reason and f' ({reason})'}{known}"
         case Answer.HOLDS:
             limits = ", and ".join(_list_limits(comparison))
             return _state_safety(comparison) + _state_tolerance(comparison, table) + (limits and f", but {limits}")
@@ -42,8 +44,11 @@ def state_answer(comparison: Comparison, table: Table) -> str:
             assert_never(table.answer)
 
 
-def _name_sizes(table: Table, cells: list[Cell], preposition: str) -> str:
-    return f" and {preposition} ".join(merge_sizes(describe_size(table.protocol, cell.size) for cell in cells))
+def _name_sizes(comparison: Comparison, cells: list[Cell]) -> str:
+    """Name the sizes as the table does. The spec's first check may have others."""
+    titles: dict[Size, str] = {size.sizes: format_size(comparison.protocol, size) for size in comparison.all_sizes}
+    names = (titles.get(cell.size) or describe_size(comparison.protocol, cell.size) for cell in cells)
+    return join_words(merge_sizes(names))
 
 
 def _sort_sizes(comparison: Comparison) -> list[SizeResult]:

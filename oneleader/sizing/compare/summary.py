@@ -35,6 +35,7 @@ from oneleader.sizing.compare.result import NOT_ASKED, OUT_OF_TIME, Comparison
 from oneleader.sizing.compare.timer_advice import format_timer_advice
 from oneleader.sizing.compare.trials import Elections
 from oneleader.sizing.compare.unaided import WITHOUT_INPUTS, list_forbidden_inputs, list_input_needs, withhold_inputs
+from oneleader.sizing.compare.verdict import ELECTIONS
 from oneleader.sizing.compare.zones import Layout, Placement, Zone
 from oneleader.sizing.trials.distributions import Constant, Distribution
 from oneleader.sizing.uncalled_inputs import describe_uncalled_inputs
@@ -177,7 +178,7 @@ def format_conclusion(
 ) -> Iterator[str]:
     """Yield the failover rows, the evidence for each property if that depends on the size, and the remarks."""
     yield from (_format_row(comparison, *row, table_width) for row in list_failover_rows(comparison))
-    if not table.violations and (differences := list(format_differences(table, width))):
+    if not table.violations and (differences := list(format_differences(table, width, own_rows=[ELECTIONS]))):
         yield from ("", *differences)
     yield from format_runs(comparison, width)
     for paragraph in list_remarks(comparison, _describe_network(comparison), MORE, merges_sizes=True):
