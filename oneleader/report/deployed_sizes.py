@@ -19,9 +19,12 @@ class DeployedSizes:
 
     def select(self, sizes: Sequence[Size]) -> list[Size]:
         """Return the deployed ones among the sizes for which a property has a result, or else the closest that do."""
-        named = [size for size in sizes if any(includes_size(size, own) for own in self.named)]
+        named = list(filter(self._is_named, sizes))
         large = [size for size in sizes if any(count is None or count >= self.smallest for count in size)]
         return named or large or list(sizes)
+
+    def _is_named(self, size: Size) -> bool:
+        return any(includes_size(size, own) or includes_size(own, size, self.smallest) for own in self.named)
 
     def select_cells(self, table: Table, name: str) -> list[Cell]:
         row = table.get_row(name)

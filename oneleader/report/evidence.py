@@ -41,6 +41,8 @@ STANDARD_NAMES = (*STANDARD_TEXTS, MINORITY_CANNOT_ELECT, SOMEBODY_LEADS)
 NODE_FOLLOWS_SPEC = "node follows the spec"
 """The row for a simulated node that deviates from its spec. It is in a table only if it is violated."""
 UNCOVERED = "the configuration is not covered"
+UNFINISHED_CHECK = "unfinished check"
+"""The name of the finding that a check has not excluded vacuity. Like `UNCOVERED`, it has no size."""
 
 
 def add_leader_witness(protocol: Protocol) -> Protocol:

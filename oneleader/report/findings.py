@@ -13,7 +13,7 @@ from oneleader.modelcheck.search.conditions import list_other_stalls
 from oneleader.modelcheck.search.verdict import Exploration, collect_full_links, collect_needs, list_partial_stays
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.report.claims import describe_proof_environment
-from oneleader.report.evidence import UNCOVERED, Evidence
+from oneleader.report.evidence import UNCOVERED, UNFINISHED_CHECK, Evidence
 from oneleader.report.limits import disclaim_idle_inputs
 from oneleader.report.model import Cause, Finding, Limit, Statement, Text, state
 from oneleader.report.phrases import (
@@ -27,9 +27,6 @@ from oneleader.report.phrases import (
 from oneleader.report.proofs import get_excluded_faults
 from oneleader.report.properties import NO_DEADLINE, describe_timers
 from oneleader.spec.protocol import FaultKind, Property, PropertyKind, Protocol
-
-UNFINISHED_CHECK = "unfinished check"
-"""The name of the finding that a check has not excluded vacuity. Like `UNCOVERED`, it has no size."""
 
 
 def list_findings(evidence: Evidence, table: Table, *, is_out_of_time: bool = False) -> tuple[Finding, ...]:
@@ -52,6 +49,10 @@ def _state_cell(evidence: Evidence, cell: Cell, facts: Sequence[Fact], is_out_of
     if cell.mark in (Mark.CHECKED, Mark.TESTED):
         details = (fact.detail for fact in facts if isinstance(fact, Searched | Tested))
         return _state_searches(evidence, cell, claim, [own for own in details if isinstance(own, Exploration)])
+    if cell.mark is Mark.VIOLATED:
+        violations = (fact for fact in evidence.ledger.violations if fact.name == cell.name and not fact.is_optional)
+        is_vacuous = {fact.method for fact in violations} == {Method.COVERAGE}
+        return Finding(name=cell.name, size=cell.size, mark=cell.mark, is_vacuous=is_vacuous)
     searches = [search for search in evidence.explorations if search.model.sizes == cell.size]
     cause = _find_cause(searches, is_out_of_time) if cell.is_open else None
     return Finding(name=cell.name, size=cell.size, mark=cell.mark, is_open=cell.is_open, cause=cause)

@@ -99,6 +99,7 @@ class Finding(Part, frozen=True, kw_only=True, omit_defaults=True):
     Attributes:
         size: The number of processes of each type, or None for any number. It is empty for work without a cell.
         is_open: Whether the verdict is unknown because of it.
+        is_vacuous: Whether it is violated only because something never happens, so that no run refutes it.
         limits: Those of each search behind it.
         environment: The network and the faults.
         conditions: What the mark depends on.
@@ -109,6 +110,7 @@ class Finding(Part, frozen=True, kw_only=True, omit_defaults=True):
     size: tuple[int | None, ...]
     mark: Mark
     is_open: bool = False
+    is_vacuous: bool = False
     cause: Cause | None = None
     limits: tuple[Limit, ...] = ()
     environment: Text = ""

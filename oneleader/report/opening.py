@@ -16,7 +16,8 @@ def read_grading(report: Report, protocol: Protocol, deployed: DeployedSizes) ->
     changes = report.changes
     added = frozenset(claim.name for claim in list_added_properties(protocol, changes))
     causes = {} if changes is None else find_changed_properties(protocol, changes)
-    edited = frozenset(name for name in causes if name in causes[name])
+    # A description means the quorum and the leader of its spec, but any other definition is part of the formula.
+    edited = frozenset(name for name in causes if set(causes[name]) - {"quorum", "leader"})
     return Grading(protocol, report.findings, deployed, added, edited)
 
 

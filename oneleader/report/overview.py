@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
-from oneleader.modelcheck.evidence.table import NO_DEAD_CODE, Answer, Mark
+from oneleader.modelcheck.evidence.table import Answer, Mark
 from oneleader.modelcheck.render.labels import name_property
 from oneleader.modelcheck.render.verdict_table import NOT_CHECKED
 from oneleader.report.evidence import STANDARD_NAMES
@@ -71,7 +71,17 @@ def _list_conditions(grading: Grading, name: str) -> Iterator[Text]:
     row = [finding for finding in grading.get_row(name) if finding.mark.rank > Mark.UNKNOWN.rank]
     for text in list_distinct(text for finding in row for text in finding.conditions):
         own = [finding for finding in row if text in finding.conditions]
-        yield text if own == row else state("overview.condition", sizes=grading.describe_sizes(own), text=text)
+        groups = ([finding for finding in own if (finding.mark is Mark.PROVED) is key] for key in (False, True))
+        sizes = join_statements("and", [grading.describe_sizes(group) for group in groups if group])
+        yield text if own == row else state("overview.condition", sizes=sizes, text=text)
+    if _is_vacuous(grading, name):
+        yield state("overview.vacuous")
+
+
+def _is_vacuous(grading: Grading, name: str) -> bool:
+    """Return whether a claim about all runs has failed only because the checks never put it to the test."""
+    is_claim = grading.get_property(name) is not None and not grading.is_goal(name)
+    return is_claim and any(finding.is_vacuous for finding in grading.get_row(name))
 
 
 def _describe_bounds(grading: Grading, names: Sequence[str]) -> Text:
@@ -88,9 +98,9 @@ def _describe_bounds(grading: Grading, names: Sequence[str]) -> Text:
 
 
 def _name_violations(grading: Grading) -> Text:
-    """Name or count the violated properties. A goal for coverage is never named."""
+    """Name or count the properties that a run violates. A goal for coverage is never named."""
     findings = [finding for finding in grading.findings if finding.mark is Mark.VIOLATED]
-    claims = [finding for finding in findings if not grading.is_goal(finding.name) and finding.name != NO_DEAD_CODE]
+    claims = [finding for finding in findings if not finding.is_vacuous and not grading.is_goal(finding.name)]
     names = list(dict.fromkeys(finding.name for finding in claims))
     text = state("headline.vacuous", sizes=grading.describe_sizes(findings))
     if names:
@@ -115,6 +125,9 @@ def _count_marks(grading: Grading) -> Text:
             parts.append(state(f"headline.{mark.value}", subject=subject, sizes=sizes))
     if count := list(marks.values()).count(None):
         parts.append(state("headline.unchecked", count=count))
+    fixed = (size for size in dict.fromkeys(grading.deployed.named) if None not in size)
+    if empty := [size for size in fixed if all(grading.find_mark(name, size) is None for name in grading.names)]:
+        parts.append(state("headline.uncovered", sizes=describe_sizes(grading.protocol, empty)))
     return state("headline.counts", counts=tuple(parts))
 
 

@@ -3,9 +3,11 @@
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
+from msgspec.structs import replace
+
 from oneleader.modelcheck.evidence.table import Answer, Mark
 from oneleader.report.claims import stamp_claim
-from oneleader.report.evidence import STANDARD_NAMES, UNCOVERED
+from oneleader.report.evidence import STANDARD_NAMES, UNCOVERED, UNFINISHED_CHECK
 from oneleader.report.grading import Grading, list_distinct, name_described, title_row
 from oneleader.report.model import ClaimStatus, Finding, QuotableClaim, Statement, Text, get_kind, state
 from oneleader.report.phrases import join_statements, name_leadership
@@ -64,8 +66,15 @@ def _abbreviate(result: _Result, previous: _Result | None) -> _Result:
     if previous is not None and result.is_bounded and result.scope == previous.scope:
         result = result._replace(scope=state("quote.same_scope"))
     if previous is not None and result.environment and result.environment == previous.environment:
-        result = result._replace(environment=state("environment.same"))
+        result = result._replace(environment=_refer_to_faults(result.environment))
     return result
+
+
+def _refer_to_faults(environment: Text) -> Statement:
+    """Replace only the list of faults, so that the sentence still says what it assumes."""
+    if isinstance(environment, Statement) and isinstance(inner := environment.values.get("environment"), Statement):
+        return replace(environment, values=environment.values | {"environment": _refer_to_faults(inner)})
+    return state("environment.same")
 
 
 def _state_result(grading: Grading, result: _Result, names: Sequence[str]) -> Statement:
@@ -91,7 +100,7 @@ def explain_open_answer(grading: Grading) -> Iterator[Statement]:
     if grading.answer is not Answer.UNKNOWN:
         return
     findings = [finding for finding in grading.findings if finding.is_open]
-    claims = [finding for finding in findings if finding.name in grading.names]
+    claims = [finding for finding in findings if finding.name in grading.names] or _list_open_safety(grading, findings)
     for cause in dict.fromkeys(finding.cause for finding in claims):
         own = [finding for finding in claims if finding.cause is cause]
         names = list(dict.fromkeys(finding.name for finding in own))
@@ -104,6 +113,17 @@ def explain_open_answer(grading: Grading) -> Iterator[Statement]:
         yield state(f"doubt.coverage.{_name_cause(others[0])}")
     if any(finding.name == UNCOVERED for finding in findings):
         yield state("doubt.uncovered")
+
+
+def _list_open_safety(grading: Grading, open_findings: Sequence[Finding]) -> list[Finding]:
+    """Return the undecided safety properties of an unfinished check, although their sizes are not deployed."""
+    return [
+        replace(finding, cause=check.cause)
+        for check in open_findings
+        if check.name == UNFINISHED_CHECK
+        for finding in grading.findings
+        if finding.mark is Mark.UNKNOWN and finding.name in grading.names and not grading.is_liveness(finding.name)
+    ]
 
 
 def _state_open_property(grading: Grading, name: str) -> Text:

@@ -192,7 +192,8 @@ def _list_inconsistencies(received: ReceivedReport) -> Iterator[str]:
     if stored.certificate is not None and stored.certificate.sha256 != hashlib.sha256(received.certificate).hexdigest():
         yield "certificate: the hash is not that of the certificate in the report"
     # A release may have had other built-in specs.
-    has_same_built_ins = is_own or (stored.format >= FIRST_FORMAT_WITH_EDIT and stored.made_by not in RELEASED_ASSETS)
+    is_release = RELEASED_ASSETS.get(stored.made_by) == _hash_assets(received.text)
+    has_same_built_ins = is_own or (stored.format >= FIRST_FORMAT_WITH_EDIT and not is_release)
     if has_same_built_ins and stored.changes is None and (closest := find_built_in_baseline(stored.spec.text)):
         yield f"changes: the report has no baseline, but the spec resembles the built-in spec `{closest.name}`"
     if is_own and stored.changes is not None:

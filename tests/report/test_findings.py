@@ -3,27 +3,32 @@
 from dataclasses import replace
 from pathlib import Path
 
+import msgspec
 import pytest
 
 from oneleader import api
 from oneleader.modelcheck.evidence.outcome import Status
 from oneleader.modelcheck.evidence.table import Answer, Mark
 from oneleader.modelcheck.search.verdict import Result
+from oneleader.report.changes import build_changes_section
 from oneleader.report.deployed_sizes import ALL_SIZES, DeployedSizes
 from oneleader.report.earlier.wordings import list_statements
 from oneleader.report.evidence import UNCOVERED, Evidence
 from oneleader.report.findings import list_findings
 from oneleader.report.grading import Grading
 from oneleader.report.layout import choose_layout
-from oneleader.report.model import Cause, ClaimStatus, Layout
+from oneleader.report.model import Baseline, Cause, ClaimStatus, Finding, Layout, state
+from oneleader.report.opening import read_grading
 from oneleader.report.overview import build_overview
 from oneleader.report.promises import list_promises
 from oneleader.report.quotation import quote_findings
+from oneleader.report.verify import parse_report
 from oneleader.report.wording import load_wording
 from oneleader.spec.protocol import FaultKind
 from tests.golden import assert_golden
 from tests.recipes.recipes_support import edit_production
 from tests.report.made import HOLDS, LEADS, LEASE, RAFT, make_exploration, make_proofs, verdict, without
+from tests.report.page_support import read_fixture
 
 OWN = "a_leader_voted_for_itself"
 GOAL = "a_second_term_is_led"
@@ -90,6 +95,75 @@ def test_property_without_a_result_for_the_deployed_size_stays_open():
     checks = check_sizes({3: {**HOLDS, LIVE: Result.UNDECIDED}})
     evidence = Evidence(RAFT, checks, make_proofs(RAFT, (None,)), deployed=DeployedSizes(((7,),)))
     assert grade(evidence).answer is Answer.UNKNOWN
+
+
+def test_any_number_includes_the_large_sizes():
+    checks = check_sizes({3: {**HOLDS, LIVE: Result.UNDECIDED}, 5: {**HOLDS, LIVE: Result.HOLDS}})
+    answers = [grade(Evidence(RAFT, checks, deployed=DeployedSizes(((5,), *more)))).answer for more in ((), [(None,)])]
+    assert answers == [Answer.HOLDS, Answer.UNKNOWN]
+
+
+@pytest.mark.parametrize(("is_proved", "count"), [(False, 1), (True, 0)])
+def test_headline_names_a_deployed_size_without_results(is_proved, count):
+    proofs = make_proofs(RAFT, (None,)) if is_proved else ()
+    grading = grade(Evidence(RAFT, check_sizes({3: HOLDS}), proofs, deployed=DeployedSizes(((3,), (7,), (None,)))))
+    statements = list_statements(build_overview(grading, choose_layout(grading)).headline)
+    gaps = [load_wording().format(own.values["sizes"]) for own in statements if own.kind == "headline.uncovered"]
+    assert gaps == ["7 nodes"] * count
+
+
+def test_undecided_safety_of_another_size_is_named_if_it_keeps_the_verdict_unknown():
+    cut = make_exploration(RAFT, (5,), {LEADS: Result.UNDECIDED}, status=Status.TIME)
+    checks = (verdict(RAFT, make_exploration(RAFT, (3,)), cut),)
+    claim = quote(grade(Evidence(RAFT, checks, deployed=DeployedSizes(((3,),))), is_out_of_time=True))
+    (doubt,) = (own for own in list_statements(claim) if own.kind.startswith("doubt."))
+    assert (doubt.kind, load_wording().format(doubt.values["sizes"])) == ("doubt.time", "5 nodes")
+
+
+def test_response_that_is_never_triggered_is_not_called_violated():
+    (check,) = check_sizes({3: {**HOLDS, LIVE: Result.HOLDS}})
+    check = replace(check, answer=Answer.VIOLATED, coverage=replace(check.coverage, unwitnessed=(LIVE,)))
+    grading = grade(Evidence(RAFT, (check,)))
+    overview = build_overview(grading, choose_layout(grading))
+    assert list_kinds(overview.headline, "headline.") == ["headline.vacuous", "headline.counts"]
+    assert list_kinds(overview.rows[0].conditions, "") == ["overview.vacuous"]
+
+
+def test_condition_names_both_its_checked_and_its_proved_sizes():
+    conditions = (state("condition.no_earlier_input"),)
+    findings = (
+        Finding(name=LIVE, size=(1,), mark=Mark.CHECKED, conditions=conditions),
+        Finding(name=LIVE, size=(3,), mark=Mark.PROVED),
+        Finding(name=LIVE, size=(None,), mark=Mark.PROVED, conditions=conditions),
+    )
+    (row,) = build_overview(Grading(RAFT, findings), Layout(rows=((LIVE,),), quoted=())).rows
+    assert list_kinds(row.conditions, "count.") == ["count.one", "count.two_or_more"]
+
+
+def test_each_sentence_keeps_its_assumptions_although_it_has_the_same_faults():
+    sizes = LEASE.checks[0].rows[0].sizes[0]
+    names = (LEADS, "token_never_goes_backwards")
+    proofs = (*make_proofs(LEASE, sizes), *make_proofs(LEASE, (None, *sizes[1:]), names=names[1:]))
+    claim = quote_findings(grade(Evidence(LEASE, proved=without(proofs, FaultKind.PAUSE))), names, "1.2.3")
+    kinds = list_kinds(claim, "environment.")
+    assert [kinds.count(f"environment.{kind}") for kind in ("same", "timed", "without")] == [1, 2, 2]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "edited"),
+    [("stage <= 2", "true", {"stays_low"}), ("size(some) > 1", "size(some) > 2", set())],
+)
+def test_description_is_not_quoted_after_an_edit_of_its_definition(old, new, edited):
+    text = (
+        "protocol p\nprocess node:\n    stage: int 0..3 = 0\ndefine is_low(): stage <= 2\n"
+        "define quorum(some: set of node): size(some) > 1\n"
+        'safety stays_low "no node reaches the last stage": is_low()\n'
+        'safety most_are_low "a quorum is low": quorum({n in node if n.stage < 3})\n'
+    )
+    protocol = api.parse(text.replace(old, new))
+    changes = build_changes_section(Baseline(name="p", text=text, is_built_in=False), protocol.source.text)
+    report = msgspec.structs.replace(parse_report(read_fixture("report-v10")).report, changes=changes)
+    assert read_grading(report, protocol, DeployedSizes()).edited == edited
 
 
 def test_claim_starts_with_one_leader_and_quorums_and_omits_goals():

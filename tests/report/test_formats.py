@@ -23,9 +23,17 @@ from oneleader.build_id import describe_build
 from oneleader.report.html import render_page
 from oneleader.report.model import Fact
 from oneleader.report.properties import group_properties
-from oneleader.report.verify import ASSET, RELEASED_ASSETS, _compare_across_builds, _hash_assets, parse_report
+from oneleader.report.verify import (
+    ASSET,
+    RELEASED_ASSETS,
+    _compare_across_builds,
+    _hash_assets,
+    find_evident_faults,
+    parse_report,
+)
 from tests.modelcheck.proof.trusted.certificate.write_support import changed
 from tests.released.proofs_support import check_report, read_report, recheck, unpack
+from tests.report.made import RAFT
 from tests.report.page_support import read_fixture
 
 pytestmark = pytest.mark.slow
@@ -99,6 +107,15 @@ def test_report_with_a_forged_definition_is_not_accepted(html: str, tmp_path: Pa
     )
     assert status != 0
     assert "- definitions" in output
+
+
+def test_name_of_a_release_does_not_excuse_a_missing_baseline() -> None:
+    stored = parse_report(read_fixture("report-v10"))
+    source = RAFT.source
+    spec = replace(stored.report.spec, text=source.text, sha256=source.sha256)
+    forged = replace(stored.report, spec=spec, changes=None, made_by=list(RELEASED_ASSETS)[-1])
+    faults = find_evident_faults(parse_report(render_page(forged, stored.certificate, stored.measured)))
+    assert [fault.partition(":")[0] for fault in faults] == ["changes"]
 
 
 def test_format_1_report_cannot_claim_to_be_from_this_build(tmp_path: Path) -> None:

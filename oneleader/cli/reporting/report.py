@@ -133,7 +133,7 @@ def _write_report(
     write(out, _render(form, report, built.certificate, built.measured), kinds.REPORT)
     if out.is_file():
         with handle_output_errors():
-            print_prose(load_wording().format(report.claims[0].text))
+            print_prose(sanitize_line(load_wording().format(report.claims[0].text)))
             print_prose(*summarize_report(report, built.evidence, measure_terminal(sys.stdout), is_for_author=True))
             if report.unfinished:
                 words = iter_option_words(request, ("spec", "total_seconds", "progress", "jobs"))

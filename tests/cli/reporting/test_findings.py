@@ -103,6 +103,12 @@ FORGERIES = {
 }
 
 
+def test_description_cannot_erase_the_claim_in_the_terminal():
+    Path("spec.elect").write_text(SPEC.replace("a node is ready first", "ready\x1b[2K"))
+    result = run_cli("report", "spec.elect", "--nodes", "2", "--jobs", "1")
+    assert (result.returncode, "ready" in result.stdout, "\x1b" in result.stdout) == (0, True, False)
+
+
 @pytest.mark.parametrize("name", FORGERIES)
 def test_forgery_is_not_confirmed_for_another_build(received, name):
     forge, field = FORGERIES[name]
