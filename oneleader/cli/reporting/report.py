@@ -153,11 +153,11 @@ def _divide_time(protocol: Protocol, request: ReportOptions, parts: frozenset[st
     now = time.monotonic()
     seconds = deadline - now
     wishes = request.sizes, request.clauses, request.search_seconds, request.recovery_seconds
-    if request.total_seconds is None and is_known_to_pass(protocol):  # Its proof and its checks are known to end.
-        return TimeLimit(deadline, reserve=CHECKS_SHARE * seconds, ends_required=False), math.inf
+    # The checks of a built-in spec are known to end. Its search for an invariant may take many minutes, like any other.
+    ends_required = request.total_seconds is not None or not is_known_to_pass(protocol)
     if request.total_seconds is None and (REFUTATIONS in parts or any(wish is not None for wish in wishes)):
-        return TimeLimit(deadline, reserve=seconds), math.inf
-    return TimeLimit(deadline, reserve=CHECKS_SHARE * seconds), now + PROOF_SHARE * seconds
+        return TimeLimit(deadline, reserve=seconds, ends_required=ends_required), math.inf
+    return TimeLimit(deadline, reserve=CHECKS_SHARE * seconds, ends_required=ends_required), now + PROOF_SHARE * seconds
 
 
 def _format_prove_command(request: ReportOptions) -> str:
