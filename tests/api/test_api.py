@@ -56,6 +56,7 @@ def test_reference_example_runs():
     exec(python_example("reference/python-api.md"), {})
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_pytest_example_passes(tmp_path):
     (tmp_path / "specs").mkdir()
     shutil.copy(list_builtin_specs()["raft"], tmp_path / "specs" / "election.elect")
@@ -67,6 +68,7 @@ def test_pytest_example_passes(tmp_path):
     assert "4 passed" in run.stdout, run.stdout
 
 
+@pytest.mark.exhaustive_cases("prove")
 @pytest.mark.parametrize(
     ("call", "command"),
     [

@@ -94,6 +94,7 @@ def test_released_certificate_holds_without_its_guarantee(tmp_path):
     assert not withdraw_vacuous_guarantees(replace(result.rechecked, guarantees=guarantees, claims=())).holds
 
 
+@pytest.mark.exhaustive_cases("tie breaker-expected0")
 @pytest.mark.parametrize(
     ("name", "expected"),
     [

@@ -12,6 +12,7 @@ pytestmark = pytest.mark.slow
 PATIENT = 'handover = "1 min"\ntimers.election = "3 s .. 4 s"'
 
 
+@pytest.mark.exhaustive_cases("log_store", "reboots")
 @pytest.mark.parametrize("example", RUNS)
 def test_example_keeps_its_promise(example, tmp_path):
     write_package(*(EXAMPLES / example).glob("*.elect"), tmp_path / "elector")
@@ -19,7 +20,7 @@ def test_example_keeps_its_promise(example, tmp_path):
         assert RUNS[example](cluster, 3)["faults"] == 0
 
 
-@pytest.mark.exhaustive
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("example", RUNS)
 def test_example_is_proved(example, tmp_path):

@@ -23,6 +23,7 @@ def test_every_fault_replaces_a_function():
             assert replaced
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_former_misses_are_caught(tmp_path):
     missed = ["class_difference_is_swapped", "disjoint_quorums_leave_one_out"]
     # A fork of this process would inherit the checks that other tests have passed.

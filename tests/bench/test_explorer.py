@@ -91,6 +91,7 @@ def test_saved_results_are_rendered_and_reevaluated(tmp_path: Path, capsys: pyte
     assert capsys.readouterr().out == shown(results) + "\n"
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 @needs_compiler
 def test_search_reports_states_cpu_time_and_memory(tmp_path: Path) -> None:
     task = Task("tests/oracles/raft_election.elect", "3 nodes, term <= 3", reductions=())
@@ -100,6 +101,7 @@ def test_search_reports_states_cpu_time_and_memory(tmp_path: Path) -> None:
     assert 16 * STATES[3] < found.memory < 100 * STATES[3]
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 @needs_compiler
 def test_run_search_rejects_wrong_state_count(tmp_path: Path) -> None:
     task = Task("tests/oracles/raft_election.elect", "3 nodes, term <= 2", reductions=())

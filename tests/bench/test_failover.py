@@ -93,6 +93,7 @@ def test_etcd_is_measured_at_each_size_or_not_at_all() -> None:
     assert len(list_systems((3, 5), False)) == 6
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_real_cluster_round_runs_every_fault_type(tmp_path: Path) -> None:
     said: list[str] = []
     found = asyncio.run(run_round(oneleader(3, Timers(150, 300, 50)), tmp_path / "cluster", Random(1), said.append))

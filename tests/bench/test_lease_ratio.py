@@ -39,6 +39,7 @@ def test_rounding_adds_up_to_four_ticks() -> None:
         assert 0 < timers.rounded - timers.formula <= 4 * tick * Fraction(11, 10) + tick
 
 
+@pytest.mark.exhaustive_cases("10", "3")
 @needs_compiler
 @pytest.mark.parametrize("drift", [0, 10, 3])
 def test_shortest_safe_lease_matches_formula(drift: int) -> None:

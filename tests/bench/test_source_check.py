@@ -27,6 +27,7 @@ def test_every_replacement_applies_to_the_source():
         assert all(original != faulty for original, faulty in mutation.edit_sources("spec", fault.edits).values())
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_every_fault_replaces_a_function():
     for fault in FAULTS.values():
         with source_check.mutate_front_end(fault) as replaced:

@@ -57,6 +57,7 @@ def test_split_rate_is_zero_without_latency_and_one_at_high_latency() -> None:
     assert closed_form(Cluster(5, 4, 0.15, 0.25, 0.1)) == pytest.approx(1.0)
 
 
+@pytest.mark.exhaustive_cases("4 of 5 up, 150-170 ms, 12 ms one way", "4 of 5 up, 150-250 ms, 20 ms one way")
 @pytest.mark.parametrize("cluster", [CHAINS[1], CHAINS[4], CHAINS[6]], ids=chain_name)
 def test_simulation_agrees_with_markov_chain(cluster: Cluster) -> None:
     chain = solve_chain(cluster)

@@ -75,6 +75,15 @@ def test_every_benchmark_has_a_tiny_run() -> None:
     assert set(SUBPROCESSES.values()) <= set(RUNS)
 
 
+@pytest.mark.gate_cases(
+    "checker.cluster",
+    "checker.peers",
+    "checker.tables",
+    "nodes.broken_links",
+    "nodes.locks",
+    "nodes.slow_disks",
+    "simulator.intervals",
+)
 @needs_compiler
 @pytest.mark.parametrize(
     "name",

@@ -62,6 +62,7 @@ def test_every_command_is_covered():
     assert {line.split()[0] for line in COMMAND_LINES} | WITHOUT_A_SPEC | WITH_A_CLUSTER == set(app.commands)
 
 
+@pytest.mark.gate_cases("lock_without_fence")
 @pytest.mark.usefixtures("quickly_compiled")
 @pytest.mark.parametrize("name", list_builtin_specs())
 def test_command_gives_a_verdict_or_a_clear_refusal(name, tmp_path, monkeypatch):

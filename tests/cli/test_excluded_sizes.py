@@ -85,6 +85,7 @@ def test_violation_at_another_size_prints_the_line(command: str, tmp_path: Path)
     assert LINE in output
 
 
+@pytest.mark.exhaustive_cases("prove")
 @pytest.mark.parametrize(
     "command",
     [

@@ -51,6 +51,7 @@ def test_simulate_finds_and_replays_violation_that_depends_on_values(tmp_path: P
     assert run_cli("replay", spec, trace).returncode == 0
 
 
+@pytest.mark.exhaustive(reason="it tests a frozen feature, and not for a wrong verdict")
 def test_tune_reports_default_values() -> None:
     setting = ("--start", "50 ms", "--spread", "50 ms", "--heartbeat", "20 ms")
     done = run_cli("tune", "priority", "--loss", "0", "--pauses", "none", *setting, "--json")

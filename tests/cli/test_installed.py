@@ -113,6 +113,7 @@ def is_gone(world: World) -> None:
         assert file.read_text(encoding="utf-8") == f"OWNER = {str(world.packages)!r}\n"
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_wheel_coexists_with_packages_of_same_names(world: World) -> None:
     world.pip("install", "--no-deps", "--no-index", str(built("wheel", world.folder / "built")))
     world.lend_dependencies()
@@ -179,6 +180,7 @@ def test_plain_install_includes_dependencies_of_all_commands(world: World) -> No
         world.run("-m", "oneleader", command, *arguments)
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_sdist_has_no_duplicate_files(tmp_path: Path) -> None:
     with tarfile.open(built("sdist", tmp_path / "built")) as archive:
         names = [Path(name).name for name in archive.getnames()]

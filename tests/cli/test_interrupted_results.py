@@ -81,6 +81,7 @@ def test_tune_prints_the_settings_that_it_has_measured(monkeypatch):
     assert_interrupted("tune", "tune", "raft", "--loss", "0", "--pauses", "none", *setting)
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_recheck_prints_the_confirmed_sizes(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("spec.elect").write_text(COUNTERS)
@@ -90,6 +91,7 @@ def test_recheck_prints_the_confirmed_sizes(tmp_path, monkeypatch):
     assert_interrupted("recheck", "recheck", "proof")
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_report_check_says_that_the_certificate_is_valid(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("spec.elect").write_text(COUNTERS)

@@ -81,6 +81,7 @@ def widths(monkeypatch, tmp_path):
     return recorded
 
 
+@pytest.mark.exhaustive_cases("generate", "prove", "report")
 @pytest.mark.parametrize("name", SESSIONS)
 def test_jobs_limits_all_work_of_a_command(name, widths):
     for line in SESSIONS[name]:

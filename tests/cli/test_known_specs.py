@@ -52,7 +52,7 @@ def test_no_entry_point_passes_a_known_bug(text, tmp_path):
     assert [name for name, status in collect_statuses(text, tmp_path, nodes=nodes).items() if status == 0] == []
 
 
-@pytest.mark.exhaustive
+@pytest.mark.exhaustive(reason="the gate has a smaller test of the same behavior")
 @pytest.mark.usefixtures("reused_results")
 @pytest.mark.parametrize("name", CORRECT)
 def test_no_entry_point_rejects_a_correct_spec(name, tmp_path):

@@ -102,6 +102,7 @@ check quick: 2 nodes, begun <= 2
 """
 
 
+@pytest.mark.exhaustive_cases("upgrade old.elect new.elect")
 @pytest.mark.parametrize("command", ["upgrade old.elect new.elect", "refines new.elect --core old.elect --sizes 2"])
 def test_standard_property_that_a_comparison_skips_is_listed(command, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)

@@ -110,6 +110,7 @@ def test_a_violation_of_the_first_check_marks_the_compared_size(monkeypatch):
     assert (result.exit_status, [row["check"] for row in rows]) == (1, ["violated"])
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.usefixtures("few_steps", "reused_results")
 def test_a_comparison_with_its_own_bounds_does_not_need_the_first_check(monkeypatch):
     monkeypatch.setattr(comparing, "DEFAULT_NODES", (3,))

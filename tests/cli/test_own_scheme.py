@@ -41,6 +41,7 @@ def test_prove_names_the_timed_declaration_for_an_untimely_run(tmp_path: Path) -
     assert (result.returncode, "`timed:`" in result.stdout) == (VIOLATED, True)
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 @needs_compiler
 @pytest.mark.parametrize("options", [(), ("--verbose",)], ids=["short", "verbose"])
 def test_prove_gives_the_property_to_add_even_without_a_check(options: tuple[str, ...], tmp_path: Path) -> None:

@@ -24,6 +24,7 @@ COMMANDS = {
 MAX_DELAY_SECONDS = 8
 
 
+@pytest.mark.exhaustive_cases("check-1", "compare-1")
 @pytest.mark.real_solvers
 @pytest.mark.parametrize("seed", [1, *(pytest.param(seed, marks=pytest.mark.exhaustive) for seed in range(2, 13))])
 @pytest.mark.parametrize("name", COMMANDS)

@@ -245,6 +245,7 @@ def test_run_with_other_faults_does_not_refute_a_spec():
         replay_violation(text, protocol)
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_comment_repeats_no_search_and_moves_the_lines(monkeypatch):
     text = ONE_ELECTION + "action never if term > 5 and term < 5: term := 0\n"
 
@@ -266,6 +267,7 @@ def test_comment_repeats_no_search_and_moves_the_lines(monkeypatch):
     assert answer("# A comment.\n\n" + text) == ([line + 2], sizes)
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_report_limits_its_recovery_proofs(monkeypatch):
     monkeypatch.setattr(certificates, "enter_proof", shared := Mock())
     assert run_on(CORRECT, "report", *COMMANDS["report"], "--recovery-time", "0").returncode == 2
@@ -309,6 +311,7 @@ def test_guarantees_are_reused_after_a_comment_but_not_after_an_edit(monkeypatch
     assert any(result.unmet for result in decide_guarantees(forgetful).values())
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_report_after_a_proof_builds_the_same_certificate_in_a_job(monkeypatch):
     def write():
         assert run_on(ONE_ELECTION, "report", *COMMANDS["report"]).returncode == 0

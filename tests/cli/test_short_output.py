@@ -176,6 +176,7 @@ def test_property_option_accepts_every_name_in_the_table(tmp_path: Path) -> None
     assert run_cli(*command, *(f"--property={name}" for name in names), cwd=tmp_path).returncode == HOLDS
 
 
+@pytest.mark.exhaustive_cases("unsafe")
 @needs_compiler
 @pytest.mark.parametrize(
     ("name", "new", "status"), [("safe", VOTES, HOLDS), ("unsafe", CHOICES, VIOLATED)], ids=["safe", "unsafe"]

@@ -3,6 +3,8 @@
 import signal
 import subprocess
 
+import pytest
+
 from tests.compiler import needs_compiler
 from tests.modelcheck.native.compilation.blocked_compiler import BlockedCompiler
 from tests.support.commands import cli_command, cli_environment
@@ -30,6 +32,7 @@ def test_sigterm_stops_the_compiler_and_removes_its_directory(tmp_path, monkeypa
     assert not list(compiler.cache.glob("compiling-*"))
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 @needs_compiler
 def test_sigterm_during_a_search_removes_the_temporary_cache(tmp_path):
     unusable = {"ONELEADER_CACHE": "/dev/null/cache", "TMPDIR": str(tmp_path)}

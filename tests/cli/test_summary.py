@@ -117,6 +117,7 @@ def test_check_prints_engine_statistics_only_with_verbose(counter: Path) -> None
     assert verbose.splitlines()[-1] == brief.splitlines()[-1]
 
 
+@pytest.mark.exhaustive_cases("sample")
 @pytest.mark.parametrize(
     ("options", "status", "disclosure"),
     [
@@ -204,6 +205,7 @@ def test_check_describes_limited_faults_in_words(counter: Path) -> None:
     assert "restart (crash and restart in one step; at most 2 times in a run)" in output
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_recheck_lists_properties_with_their_descriptions(counter: Path, tmp_path: Path) -> None:
     described = 'safety natural "the count is not negative": count >= 0\nreachable two "the count is 2": count == 2\n'
     counter.write_text(COUNTER.replace("count <= 5", "count >= 0") + described, encoding="utf-8")
@@ -213,6 +215,7 @@ def test_recheck_lists_properties_with_their_descriptions(counter: Path, tmp_pat
     assert 'two ("the count is 2")' in unclaimed
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_prove_and_recheck_end_with_the_verdict(counter: Path, tmp_path: Path) -> None:
     counter.write_text(COUNTER.replace("count <= 5", "count >= 0"), encoding="utf-8")
     proved = run_cli("prove", counter, "--sizes", "2", "--no-search", "--out", tmp_path / "certificate").stdout

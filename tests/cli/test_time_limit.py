@@ -125,6 +125,7 @@ def test_unfinished_check_is_unknown_and_continues_without_repeating(stages):
     assert searched == {"4 nodes: elects"}
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 @pytest.mark.usefixtures("default_walks")
 def test_unfinished_check_shows_what_is_known_about_each_size(stages):
     Path("my.elect").write_text(SPEC.replace("4 nodes", "4, 5 nodes"))
@@ -213,6 +214,7 @@ def test_limit_of_an_upgrade(options, seconds, stages, monkeypatch):
     assert limits == pytest.approx([seconds])
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 @pytest.mark.usefixtures("reused_results")
 def test_unfinished_upgrade_shows_the_lowest_bounds(stages):
     Path("my.elect").write_text(SPEC.replace("2, 3 nodes, term <= 1", "2 nodes, term <= 2"))
@@ -227,6 +229,7 @@ def test_unfinished_upgrade_shows_the_lowest_bounds(stages):
     assert run_cli(*shlex.split(command)).returncode == 0
 
 
+@pytest.mark.exhaustive_cases("3 nodes")
 @pytest.mark.parametrize("slow", ["3 nodes", "4 nodes: elects"])
 def test_reader_confirms_a_report_whose_checks_ran_out_of_time(slow, stages, monkeypatch):
     def try_stage(limit, attempt, task, claim, options, original=TimeLimit._try):

@@ -61,6 +61,21 @@ def commands(block: Block) -> list[Command]:
     return found
 
 
+@pytest.mark.exhaustive_cases(
+    "README.md0",
+    "change-a-cluster.md",
+    "choose-a-cluster-size.md",
+    "deploy.md",
+    "design-review.md",
+    "first-invariant.md",
+    "leases.md",
+    "model-a-database-lease.md",
+    "mutation-testing.md",
+    "quick-start.md",
+    "simulate.md",
+    "tutorial.md",
+    "keep-a-checkpoint.md",
+)
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
 def test_documented_commands_print_documented_output(page: Path, tmp_path: Path) -> None:
     prepare(tmp_path)

@@ -90,6 +90,7 @@ def test_only_the_broken_variant_promotes_a_server_without_a_commit(scenario, tm
         run(correct)
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_spec_is_proved():
     arguments = EXAMPLE / "failover.elect", "--clauses", EXAMPLE / "failover.invariant", "--no-search", "--nodes", 3
     assert run_cli("prove", *map(str, arguments)).returncode == 0

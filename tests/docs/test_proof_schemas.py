@@ -76,6 +76,7 @@ def assert_fits(schema: str, printed: CommandOutput, answer: str) -> Any:
 # prove ---------------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.exhaustive_cases("a clause short", "found and proved", "not covered", "proved")
 @pytest.mark.parametrize(
     ("text", "arguments", "answer", "status", "has_trace"),
     [
@@ -142,6 +143,7 @@ def test_recheck_json_matches_schema_for_invalid_certificate(original: Path, tmp
     assert said["wrong"]
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_recheck_json_matches_schema_on_timeout(original: Path) -> None:
     said = assert_fits("recheck", run("recheck", str(original), "--time", "0.000001"), "not confirmed")
     assert not said["wrong"]

@@ -119,7 +119,7 @@ def test_500_slots_keep_their_guarantees_on_postgresql(store: Store, name: str, 
     assert_slots_keep_their_guarantees(store, name, tmp_path)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.exhaustive(reason="the gate has a smaller test of the same behavior")
 @pytest.mark.parametrize("store", [STORES["pgbouncer"], STORES["redis"], STORES["file"]], indirect=True)
 def test_500_slots_keep_their_guarantees_on_other_stores(store: Store, name: str, tmp_path: Path) -> None:
     assert_slots_keep_their_guarantees(store, name, tmp_path)

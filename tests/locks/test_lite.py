@@ -120,6 +120,7 @@ def test_wheel_has_the_code_of_every_runtime_module(wheel: Path) -> None:
         assert ast.dump(trees[0]) == ast.dump(trees[1]), path
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_source_distribution_builds_the_same_wheel(wheel: Path, tmp_path: Path) -> None:
     shutil.unpack_archive(build(ROOT / "lite", "sdist", tmp_path / "sdist"), tmp_path / "unpacked")
     (project,) = (tmp_path / "unpacked").iterdir()
@@ -137,6 +138,7 @@ def test_every_export_imports_and_a_node_is_elected(environment: Environment, tm
     assert output == ["True", *sorted(oneleader._EXPORTS)]
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_changing_one_distribution_leaves_the_other_intact(wheel: Path, file_url: str, tmp_path: Path) -> None:
     wheels = {"oneleader": build(ROOT, "wheel", tmp_path / "full"), "oneleader_lite": wheel}
     assert read_wheel(wheel).keys().isdisjoint(read_wheel(wheels["oneleader"]))

@@ -47,6 +47,7 @@ def compare(command, seed, case):
         raise
 
 
+@pytest.mark.exhaustive_cases("compare")
 @pytest.mark.parametrize(
     "command",
     [pytest.param(name, marks=[pytest.mark.external(name)] if name in TOOLS else []) for name in COMPARISONS],

@@ -54,6 +54,7 @@ def validate_generated_code(protocol, _seed):
     return not any(handler.choices for handler in protocol.handlers) and bool(generate_and_validate(protocol).files)
 
 
+@pytest.mark.exhaustive_cases("encoding", "native", "text-many", "text")
 @pytest.mark.parametrize(
     ("compare", "seeds"),
     [

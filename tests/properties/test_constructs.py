@@ -22,6 +22,7 @@ ILLEGAL = (
 """Groups of constructs that the language does not allow in one spec."""
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_sample_has_every_construct_and_every_legal_pair():
     unused = list_constructs()
     illegal = {tuple(sorted(pair)) for groups in ILLEGAL for pair in product(*groups)}

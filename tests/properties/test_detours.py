@@ -51,6 +51,7 @@ def automata(chance: Random) -> str:
     return "\n".join(lines) + "\n"
 
 
+@pytest.mark.gate_cases("36")
 @pytest.mark.parametrize("seed", range(40))
 def test_por_matches_full_search_on_random_automata(seed: int) -> None:
     model = models.model(automata(Random(seed)), (1, 1))

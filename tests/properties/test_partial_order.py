@@ -47,6 +47,7 @@ def test_por_matches_reference_with_fewer_reductions(found: Explored, wanted: fr
     hold_against(found.model, referred(found), wanted)
 
 
+@pytest.mark.gate_cases("paxos-3 nodes, promised.round <= 2-restart")
 @pytest.mark.parametrize(
     ("name", "row", "faults"),
     [

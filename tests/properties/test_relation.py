@@ -59,6 +59,7 @@ def formed(found: Encoded, form: str) -> Encoded | None:
     return anyone
 
 
+@pytest.mark.exhaustive_cases("fixed", "quantified")
 @in_every_form
 @drawn
 @given(protocols())
@@ -69,6 +70,7 @@ def test_transition_relation_matches_reference(form: str, found: Encoded) -> Non
             compared(taken, state)
 
 
+@pytest.mark.exhaustive_cases("any number", "fixed")
 @in_every_form
 @settings(drawn, max_examples=examples(500))
 @given(protocols())
@@ -102,6 +104,7 @@ def test_encoded_initial_state_matches_reference(form: str, found: Encoded) -> N
     compare_initial_state(taken)
 
 
+@pytest.mark.exhaustive_cases("any number", "fixed")
 @in_every_form
 @drawn
 @given(protocols())
@@ -112,6 +115,7 @@ def test_encoded_state_property_matches_reference(form: str, found: Encoded) -> 
     compare_state_properties(taken)
 
 
+@pytest.mark.exhaustive_cases("any number")
 @in_every_form
 @drawn
 @given(protocols())

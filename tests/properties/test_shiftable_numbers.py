@@ -171,6 +171,7 @@ def natively_the_same(of: Model, wanted: frozenset[str]) -> int:
         return len(built)
 
 
+@pytest.mark.exhaustive_cases("raft-alone")
 @needs_compiler
 @pytest.mark.parametrize("wanted", WANTED, ids=["alone", "with others"])
 @pytest.mark.parametrize("of", SOME)

@@ -214,6 +214,7 @@ def iter_cases():
         yield pytest.param(compare, range(fast, fast + slow), id=f"{name}-many", marks=marks)
 
 
+@pytest.mark.gate_cases("native_search", "bounded_search", "rewritten_majorities-many", "proofs_of_handlers")
 @pytest.mark.parametrize(("compare", "seeds"), list(iter_cases()))
 def test_result_matches_reference(compare, seeds):
     compared = sum(map(compare, seeds))

@@ -21,6 +21,7 @@ def test_silent_benched_node_is_a_violation():
     assert check_broken(" without input disk_used").counterexample.violated_property == PROPERTY
 
 
+@pytest.mark.exhaustive(reason="the gate has a smaller test of the same behavior")
 def test_condition_shows_the_wishful_call():
     (need,) = check_broken("").to_json()["needs"][PROPERTY]
     assert need["calls"][0].startswith("disk_used(")

@@ -19,7 +19,7 @@ def test_pair_compiles_without_warnings(pair):
 
 
 @needs_compiler
-@pytest.mark.exhaustive
+@pytest.mark.exhaustive(reason="the gate has a smaller test of the same behavior")
 @pytest.mark.parametrize("pair", COMPATIBLE_PAIRS, ids="+".join)
 def test_pair_holds_and_needs_an_input_only_if_it_has_a_warning(pair):
     verdict = api.check(api.parse(edit_production(*pair)), checks=["quick"]).to_json()

@@ -113,6 +113,7 @@ def test_rest_ends_when_no_other_node_leads(monkeypatch, fault):
     run_scene(PREFERRED, scenario)
 
 
+@pytest.mark.exhaustive_cases("benched", "never", "preferred")
 @needs_compiler
 @pytest.mark.parametrize(
     ("old", "new", "claim"),

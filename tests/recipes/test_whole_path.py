@@ -49,6 +49,7 @@ def await_guaranteed_leader(cluster, above=-1):
     return number, token
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 @pytest.mark.parametrize("recipe", RECIPES)
 def test_recipe_is_verified_deployed_and_upgraded(tmp_path, recipe, reused_results, monkeypatch):
     following = (recipe, "witness" if recipe == "tenure" else "tenure")

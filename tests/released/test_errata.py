@@ -39,12 +39,14 @@ def test_certificate_of_true_claims_holds_although_the_typed_form_has_changed(er
     assert (status, result["wrong"], result["open"], result["stored_obligations"]) == (0, [], [], "different")
 
 
+@pytest.mark.exhaustive_cases("careful-0")
 @pytest.mark.parametrize(("name", "expected"), [("careful", 0), ("takeover", 1)])
 def test_report_holds_only_if_its_claims_are_true(name, expected, errata, tmp_path):
     status, output = check_report((errata / f"{name}.html").read_text(encoding="utf-8"), tmp_path)
     assert (status, ERRATA.format(author=AUTHOR) in output) == (expected, bool(expected))
 
 
+@pytest.mark.exhaustive_cases("cautious-0")
 @pytest.mark.parametrize(("name", "expected"), [("cautious", 0), ("zones", 1)])
 def test_claim_about_a_quorum_with_own_and_other_constants_holds_only_if_true(name, expected, tmp_path):
     folder, advice = extract(V0_4_0 / "errata.tar.xz"), ERRATA.format(author="oneleader 0.4.0 (build 1440d49a3277)")
@@ -70,6 +72,7 @@ def test_every_named_erratum_is_described():
         assert section.count(f"\n| {erratum.construct}") == 1, erratum
 
 
+@pytest.mark.exhaustive_cases("gives_up-releases1-1")
 @pytest.mark.parametrize(
     ("name", "releases", "expected"), [("catch_up", ["0.8.0"], 3), ("gives_up", ["0.10.0", "0.8.0"], 1)]
 )
@@ -88,6 +91,7 @@ def test_report_without_a_leader_holds_if_only_a_lost_message_could_resume_it(tm
     assert check_report(html, tmp_path)[0] == 0
 
 
+@pytest.mark.exhaustive_cases("mirrored_message-bounces-1", "sends_or_ends-emptied-1")
 @pytest.mark.parametrize(
     ("name", "words", "expected"),
     [("mirrored_message", "bounces", 1), ("sends_or_ends", "emptied", 1), ("ping_pong", "stay full", 3)],

@@ -39,6 +39,7 @@ def emitted(spec: str, folder: Path, package: str, more: str = "", *options: str
     assert status == 0, said
 
 
+@pytest.mark.exhaustive(reason="the gate has a smaller test of the same behavior")
 def test_comment_change_in_spec_keeps_nodes_compatible(tmp_path: Path) -> None:
     emitted("raft.elect", tmp_path, "commented", COMMENT)
     for path in AB86A01.glob("*.state*"):

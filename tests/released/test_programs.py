@@ -156,6 +156,13 @@ def copy_cluster(release, protocol, directory):
     return traces, token
 
 
+@pytest.mark.exhaustive_cases(
+    "3831fd6d production",
+    "3831fd6d production_members",
+    "5a99942a production",
+    "5a99942a production_members",
+    "5a99942a raft",
+)
 @pytest.mark.parametrize(
     ("release", "protocol"),
     [
@@ -235,6 +242,7 @@ def test_previous_release_upgrades_node_by_node_and_rolls_back(protocol, current
     assert status == 0, output
 
 
+@pytest.mark.exhaustive(reason="the gate has a smaller test of the same behavior")
 def test_register_keeps_its_value_while_it_upgrades_node_by_node_and_rolls_back(current_package, tmp_path):
     """The previous release founds the cluster with its own defaults, and a write follows each restart."""
     old, new = previous_package("production_register"), current_package("production_register")

@@ -39,6 +39,7 @@ pytestmark = pytest.mark.slow
 RAFT_CERTIFICATES = [AB86A01 / "certificate-raft.tar.gz", DEBF372C / "certificate.tar.xz"]
 
 
+@pytest.mark.gate_cases("debf372c", "b9ec1d80")
 @pytest.mark.parametrize(
     "archive",
     [
@@ -74,6 +75,7 @@ def test_released_certificate_with_learned_clauses_holds(tmp_path):
     assert result["claimed_for"][0].startswith("3 nodes")
 
 
+@pytest.mark.exhaustive_cases("3831fd6d", "86365778")
 @pytest.mark.parametrize("release", [V0_6_0, V0_7_0, V0_8_0, V0_10_0], ids=lambda release: release.name)
 def test_released_certificate_with_a_nat_input_holds(release, tmp_path):
     status, result = recheck(unpack(release / "certificate.tar.xz", tmp_path))
@@ -136,6 +138,7 @@ TAMPERINGS = {
 }
 
 
+@pytest.mark.gate_cases("debf372c-property")
 @pytest.mark.parametrize("tampering", TAMPERINGS)
 @pytest.mark.parametrize("archive", RAFT_CERTIFICATES, ids=["ab86a01", "debf372c"])
 def test_tampered_released_certificate_is_rejected(archive, tampering, tmp_path):
@@ -147,6 +150,9 @@ def test_tampered_released_certificate_is_rejected(archive, tampering, tmp_path)
     assert result["wrong"]
 
 
+@pytest.mark.exhaustive_cases(
+    "5a99942a-raft", "9adcd0a1-raft", "b9ec1d80-raft", "debf372c-raft", "155e2718-raft", "3831fd6d-eldest"
+)
 @pytest.mark.parametrize(
     ("release", "name"),
     [
@@ -220,6 +226,7 @@ def test_report_with_a_proof_for_a_worse_network_holds(tmp_path):
     assert status == 0, output
 
 
+@pytest.mark.exhaustive_cases("page and data")
 @pytest.mark.parametrize(
     ("old", "new"),
     [("<body>", "<body><p>Proved.</p>"), ("</style>", ".claim { display: none }</style>"), ("7 steps", "70 steps")],
@@ -259,6 +266,7 @@ FORGERIES = {
 }
 
 
+@pytest.mark.exhaustive_cases("claims", "not_claimed", "proofs", "rests_on")
 @pytest.mark.parametrize("field", FORGERIES)
 def test_released_report_with_forged_data_is_rejected(field, tmp_path):
     original = parse_report(read_report("eldest"))
@@ -281,6 +289,7 @@ def invent_a_refutation(certificate):
     changed(certificate, lambda manifest: manifest["sizes"][0]["refuted_propositionally"].update(invented="0"))
 
 
+@pytest.mark.exhaustive_cases("invent_a_refutation")
 @pytest.mark.parametrize("forge", [replace_a_refutation_with_junk, invent_a_refutation])
 def test_released_certificate_with_forged_refutations_is_rejected(forge, tmp_path):
     certificate = shutil.copytree(AB86A01 / "certificate", tmp_path / "certificate")

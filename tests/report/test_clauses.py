@@ -10,6 +10,7 @@ from tests.report.made import RAFT
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_worker_processes_justify_the_same_clauses(monkeypatch):
     certificate = build_certificate(RAFT, DEFAULT_RUN)
     (group,) = certificate.claimed.groups

@@ -146,6 +146,7 @@ def test_bad_file_of_clauses_is_refused(folder, tmp_path, text):
     assert (result.returncode, "bad.invariant" in result.stderr) == (2, True)
 
 
+@pytest.mark.exhaustive_cases("failover")
 @pytest.mark.parametrize("path", sorted(ROOT.glob("docs/examples/*/*.elect")), ids=lambda path: path.stem)
 def test_chart_of_an_example_reaches_its_goal_with_inputs(path):
     text = path.read_text()

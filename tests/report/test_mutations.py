@@ -29,6 +29,7 @@ faults: restart
 """
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 @pytest.mark.usefixtures("quickly_compiled")
 def test_surviving_mutant_is_listed_first_with_trace() -> None:
     protocol = check(Source("keeper.elect", SPEC))[0]

@@ -115,6 +115,7 @@ CAUGHT: tuple[tuple[Patch, str, Callable[[], None]], ...] = (
 )
 
 
+@pytest.mark.exhaustive_cases("forget_the_vote-simulation")
 @pytest.mark.parametrize(("bug", "rung", "catching"), CAUGHT, ids=[f"{bug.__name__}-{rung}" for bug, rung, _ in CAUGHT])
 def test_each_seeded_runtime_bug_is_caught(
     bug: Patch, rung: str, catching: Callable[[], None], monkeypatch: pytest.MonkeyPatch

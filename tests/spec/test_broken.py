@@ -66,6 +66,7 @@ def test_broken_spec_has_only_expected_warnings(name: str) -> None:
     assert [warning.code for warning in warnings] == EXPECTED_WARNINGS.get(name, [])
 
 
+@pytest.mark.exhaustive_cases("consul_lock_delay", "hosted_lock_does_not_wait")
 @pytest.mark.parametrize("name", names())
 def test_broken_spec_is_violated_as_header_states(name: str) -> None:
     result = verdict(name, text_of(name), EngineKind.AUTO)
@@ -76,6 +77,17 @@ def test_broken_spec_is_violated_as_header_states(name: str) -> None:
     assert exploration.trace.violation is not None and exploration.trace.violation.property == promised(name).violated
 
 
+@pytest.mark.gate_cases(
+    "auto_down",
+    "bully",
+    "claim_removed",
+    "half_is_enough",
+    "leader_takes_new_term",
+    "lock_token_reused",
+    "redis_lock_renewed",
+    "session_trusted_too_long",
+    "takeover",
+)
 @pytest.mark.parametrize("name", names())
 def test_python_engine_finds_same_violation_length(name: str) -> None:
     (exploration,) = verdict(name, text_of(name), EngineKind.PYTHON).explorations
@@ -96,6 +108,20 @@ def test_liveness_bug_yields_the_run_that_header_states(name: str) -> None:
     assert trace.loop == LASSOS.get(name)
 
 
+@pytest.mark.exhaustive_cases(
+    "client_go_releases",
+    "consul_lock_delay",
+    "hosted_lock_does_not_wait",
+    "kubernetes_lease_skew",
+    "kubernetes_lease_works_on",
+    "kubernetes_python",
+    "lease_without_fence",
+    "zookeeper_elected_leads",
+    "prevote_always_refused",
+    "prevote_own_term",
+    "refusal_raises_term",
+    "renewal_keeps_etag",
+)
 @pytest.mark.parametrize("name", all_names())
 def test_broken_spec_holds_after_fix(name: str) -> None:
     result = verdict(name, fixed_text(name), EngineKind.AUTO)

@@ -64,6 +64,21 @@ def iter_violations(model: Model) -> Iterator[str]:
                 )
 
 
+@pytest.mark.exhaustive_cases(
+    "clean_handover",
+    "failover",
+    "freshest",
+    "lease",
+    "members",
+    "priority",
+    "production_members",
+    "production_register",
+    "reboot_slot",
+    "recipe up_to_date",
+    "recipe witness",
+    "recipe zones",
+    "template",
+)
 @pytest.mark.parametrize("name", TEXTS)
 def test_no_property_fails_only_because_a_process_is_down(name: str) -> None:
     protocol = api.parse(TEXTS[name])

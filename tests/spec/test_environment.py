@@ -67,6 +67,7 @@ def test_unknown_fault_kind_is_rejected(reader: str, up_to: int | None) -> None:
         READERS[reader](replace(model, faults=(Fault(corruption, up_to),)))
 
 
+@pytest.mark.exhaustive_cases("prove")
 @pytest.mark.parametrize("command", ["check", "prove"])
 def test_commands_give_no_verdict_for_unimplemented_fault(command: str, tmp_path: Path) -> None:
     """The language gets the word, and nothing else is changed."""

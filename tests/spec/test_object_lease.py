@@ -52,6 +52,7 @@ def edit(changes):
     return api.parse(text)
 
 
+@pytest.mark.exhaustive_cases("new_field", "retries_and_early_errors")
 @pytest.mark.parametrize("name", EDITS)
 def test_stored_invariant_proves_edit(name):
     proof = prove_from_stored(edit(EDITS[name]), ProofOptions((None,), seconds=SECONDS))
@@ -59,12 +60,14 @@ def test_stored_invariant_proves_edit(name):
     assert "one_leader" not in proof.not_decided
 
 
+@pytest.mark.exhaustive_cases("accepts_any_reply")
 @needs_compiler
 @pytest.mark.parametrize("name", BUGS)
 def test_bug_allows_two_leaders(name):
     assert api.check(edit(BUGS[name]), properties=["one_leader"]).counterexample.violated_property == "one_leader"
 
 
+@pytest.mark.exhaustive_cases("accepts_any_reply", "counts_from_the_reply")
 @pytest.mark.parametrize("name", BUGS)
 def test_stored_invariant_does_not_prove_bug(name):
     protocol = edit(BUGS[name])

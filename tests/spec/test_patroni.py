@@ -7,6 +7,7 @@ from tests.support.commands import run_cli
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.exhaustive_cases("loop 5 s, shutdown 5 s-0", "loop 5 s, shutdown 6 s-1")
 @pytest.mark.parametrize(
     ("durations", "status"),
     [("shutdown 1 s", 1), ("loop 5 s, shutdown 5 s", 0), ("loop 5 s, shutdown 6 s", 1)],

@@ -58,6 +58,7 @@ def test_etcd_leader_does_not_adopt_waiting_key() -> None:
     assert run_check(protocol, row, options).answer is Answer.HOLDS
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_prevote_recovers_within_three_terms_without_a_proof() -> None:
     protocol, _ = load(PROTOCOLS / "prevote.elect")
     row = check_from("3 nodes, term <= 3", protocol, "row")
@@ -82,6 +83,9 @@ def test_builtin_spec_matches_filename_and_has_no_warnings(name: str) -> None:
     assert not warnings
 
 
+@pytest.mark.gate_cases(
+    "job_claim", "lock_service", "paxos", "raft", "redis_sentinel", "ring", "session_queue", "witness"
+)
 @pytest.mark.parametrize("name", names())
 def test_the_quick_check_holds(name: str) -> None:
     result = verdict(name, "quick")
@@ -95,6 +99,7 @@ def test_the_quick_check_holds(name: str) -> None:
         assert Result.WITNESSED in results.values()
 
 
+@pytest.mark.gate_cases("ring", "session_queue")
 @pytest.mark.parametrize("name", [name for name in names() if name not in QUICK_ONLY])
 def test_the_full_check_holds(name: str) -> None:
     result = verdict(name, "full")

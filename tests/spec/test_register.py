@@ -79,6 +79,7 @@ def run_on(text, directory, command, *options):
     return run_cli(command, spec, *options)
 
 
+@pytest.mark.exhaustive_cases("3")
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("nodes", [2, 3])
 def test_newest_entry_of_all_members_replaces_a_lost_disk(nodes, tmp_path):
@@ -86,6 +87,7 @@ def test_newest_entry_of_all_members_replaces_a_lost_disk(nodes, tmp_path):
     assert result.returncode == 0, result.stdout
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_newest_entry_of_a_quorum_can_lack_a_commit(tmp_path):
     text = model_lost_disk("quorum(sources + {self})", 3).replace("value <= 1", "value <= 0")
     result = run_on(text, tmp_path, "check", "--property", "no_commit_is_lost", "--faults", "none", "--json")
@@ -105,6 +107,7 @@ def test_edit_that_discards_the_value_is_refuted(old, new, name, tmp_path):
     assert result.returncode == 1 and name in json.loads(result.stdout)["reason"]
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_small_clusters_can_always_accept_another_write(tmp_path):
     """The spec omits this property, because `check` would need minutes for it with three nodes."""
     text = f"{TEXT}recovers can_write: exists n in node: n.role == leader and n.committed == n.stored\n"
@@ -120,6 +123,7 @@ def test_whole_invariant_fits_a_second_number():
     assert list_clauses(add_second_number()) == list_clauses(TEXT)
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("is_edited", [False, True], ids=["built in", "second number"])
 def test_register_is_proved_without_options(is_edited, tmp_path):

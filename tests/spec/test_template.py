@@ -27,6 +27,7 @@ def test_template_is_formatted_and_fits_100_columns() -> None:
     assert max(len(line) for line in TEXT.splitlines()) <= 100
 
 
+@pytest.mark.exhaustive_cases("EngineKind.PYTHON")
 @pytest.mark.parametrize("engine", [EngineKind.AUTO, EngineKind.PYTHON])
 def test_template_passes_quick_check(engine: EngineKind) -> None:
     protocol, _ = check(Source("lighthouse.elect", TEXT))

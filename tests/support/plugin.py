@@ -9,10 +9,10 @@ import pytest
 
 from tests.support import tools
 from tests.support.profiles import follow_seed
-from tests.tiers.lists import EXEMPT, EXHAUSTIVE, is_slow_module, read_list
+from tests.support.tiers import is_exhaustive_case, is_slow_module, iter_mistakes
 
-OUTSIDE_THE_GATE = pytest.StashKey[set[str]]()
-"""The collected test functions that need no external tool, but have only exhaustive cases."""
+TIER_MISTAKES = pytest.StashKey[list[str]]()
+"""What is wrong with the markers of the collected tests."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -47,24 +47,15 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 
 @pytest.hookimpl(tryfirst=True)  # The markers must be in place before `-m` selects by them.
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Mark the listed tests as exhaustive, and apply `--exhaustive` and `--shard`."""
-    cases, functions = (read_list(config.rootpath / path) for path in (EXHAUSTIVE, EXEMPT))
+    """Mark the cases that their functions leave to the exhaustive tier, and apply `--exhaustive` and `--shard`."""
     kept, dropped = [], []
     for item in items:
-        if item.nodeid in cases or item.nodeid.partition("[")[0] in functions:
+        if is_exhaustive_case(item):
             item.add_marker("exhaustive")
         (kept if _is_in_suite(item) and _is_in_shard(item) else dropped).append(item)
-    config.stash[OUTSIDE_THE_GATE] = _find_exhaustive_functions(items)
+    config.stash[TIER_MISTAKES] = list(iter_mistakes(items, config.args))
     config.hook.pytest_deselected(items=dropped)
     items[:] = kept
-
-
-def _find_exhaustive_functions(items: list[pytest.Item]) -> set[str]:
-    exhaustive, others = set(), set()
-    for item in items:
-        if not item.get_closest_marker("external") and item.nodeid not in item.config.args:
-            (exhaustive if item.get_closest_marker("exhaustive") else others).add(item.nodeid.partition("[")[0])
-    return exhaustive - others
 
 
 def _is_in_suite(item: pytest.Item) -> bool:

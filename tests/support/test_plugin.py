@@ -9,7 +9,6 @@ import pytest
 from tests.paths import ROOT
 from tests.support.commands import cli_environment
 from tests.support.profiles import THOROUGH_EXAMPLES
-from tests.tiers.lists import EXEMPT, EXHAUSTIVE
 
 pytestmark = pytest.mark.slow
 
@@ -78,18 +77,33 @@ def list_passed_tests(output):
     return re.findall(r"^PASSED \S+::(\S+)", output, re.MULTILINE)
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_fast_suite_does_not_import_a_slow_module(run_pytest, tmp_path):
     (tmp_path / "test_slow.py").write_text("import missing_module, pytest\npytestmark = pytest.mark.slow\n")
     assert "10 passed" in run_pytest(CASES, "--fast", target=".")
     assert "missing_module" in run_pytest(CASES, target=".")
 
 
-def test_listed_cases_and_functions_leave_the_gate(run_pytest, tmp_path):
-    (tmp_path / EXHAUSTIVE).parent.mkdir(parents=True)
-    (tmp_path / EXHAUSTIVE).write_text("test_it.py::test_sweep[0]\n")
-    (tmp_path / EXEMPT).write_text("# A reason.\ntest_it.py::test_exempt\n")
-    source = CASES + CASES.replace("test_sweep", "test_exempt")
-    assert list_passed_tests(run_pytest(source)) == [f"test_sweep[{number}]" for number in range(1, 10)]
+@pytest.mark.parametrize(
+    ("marker", "passed", "mistakes"),
+    [
+        ("exhaustive_cases('0')", [1, 2], 0),
+        ("gate_cases('0')", [0], 0),
+        ("exhaustive(reason='it is slow')", [], 0),
+        ("exhaustive", [], 1),
+        ("exhaustive_cases('0', '1', '2')", [], 1),
+        ("exhaustive_cases('3')", [0, 1, 2], 1),
+    ],
+)
+def test_markers_choose_the_cases_of_the_gate(marker, passed, mistakes, run_pytest):
+    source = f"""
+from tests.support.plugin import TIER_MISTAKES
+@pytest.mark.{marker}
+@pytest.mark.parametrize("number", range(3))
+def test_sweep(number): pass
+def test_mistakes(pytestconfig): assert len(pytestconfig.stash[TIER_MISTAKES]) == {mistakes}
+"""
+    assert list_passed_tests(run_pytest(source)) == [*(f"test_sweep[{number}]" for number in passed), "test_mistakes"]
 
 
 def test_exhaustive_test_runs_only_on_request(run_pytest):
@@ -105,6 +119,7 @@ def test_missing_tool_fails_only_if_required_and_packaged(run_pytest):
     assert "ERROR test_it.py::test_packaged" in output
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_timeout_fails_one_test_and_the_run_continues(run_pytest):
     output = run_pytest(HANGS, "-n", "1")
     assert "Timeout: the test did not finish within 0.5 seconds" in output
@@ -112,6 +127,7 @@ def test_timeout_fails_one_test_and_the_run_continues(run_pytest):
     assert list_passed_tests(output) == ["test_still_runs"]
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_shards_partition_the_tests(run_pytest):
     shards = [list_passed_tests(run_pytest(CASES, "--exhaustive", "--shard", f"{number}/3")) for number in (1, 2, 3)]
     assert all(shards)
@@ -120,11 +136,13 @@ def test_shards_partition_the_tests(run_pytest):
     )
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 @pytest.mark.parametrize("shard", ["0/3", "4/3", "3"])
 def test_invalid_shard_is_an_error(shard, run_pytest):
     assert f"invalid shard '{shard}'" in run_pytest(CASES, "--shard", shard)
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_seed_determines_the_examples_whichever_tests_ran_before(run_pytest, tmp_path):
     (tmp_path / "conftest.py").write_text(
         "import sys\nfrom tests.support.profiles import register_profiles\n"

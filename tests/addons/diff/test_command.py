@@ -58,6 +58,7 @@ def test_diff_json_matches_schema(changed: Path) -> None:
     assert compared["only_new"]["run"]["instead"]
 
 
+@pytest.mark.exhaustive_cases("arguments1-their process types differ")
 @pytest.mark.parametrize(
     ("arguments", "says"),
     [

@@ -18,6 +18,7 @@ from tests.support.rumur import run_rumur
 pytestmark = [pytest.mark.slow, pytest.mark.external("rumur")]
 
 
+@pytest.mark.exhaustive_cases("new_leader_reads_early", "stale_candidate_wins")
 @pytest.mark.parametrize("name", untimed_names())
 def test_rumur_finds_documented_violation_in_broken_specs(name: str) -> None:
     result = run_rumur(export_murphi(model_of_broken(name), symmetry=True), symmetry=True)
@@ -29,6 +30,7 @@ WITHOUT = (SHIPPED / "members.elect", SHIPPED / "production_members.elect")
 
 
 # Of the specs with time, the others take Rumur too long.
+@pytest.mark.exhaustive_cases("production_register")
 @pytest.mark.parametrize(
     "path", [*(path for path in UNTIMED if path not in WITHOUT), SHIPPED / "lease.elect"], ids=lambda path: path.stem
 )

@@ -49,6 +49,7 @@ def first_violated(outcome: Outcome) -> tuple[set[str], int]:
     return {hit.checked.name for hit in outcome.violations if hit.length == shortest}, shortest
 
 
+@pytest.mark.exhaustive_cases("late violated", "late", "naps violated", "naps", "ring violated")
 @needs_compiler
 @pytest.mark.parametrize("name", [*HOLDING, *(f"{name} violated" for name in VIOLATED)])
 def test_native_engine_matches_reference_on_timed_specs(name: str) -> None:

@@ -28,6 +28,7 @@ reachable removed: exists a, b in node: a.version == 2 and b.version == 1 and si
 """
 
 
+@pytest.mark.exhaustive_cases("new_leader_reads_early", "stale_candidate_wins")
 @pytest.mark.parametrize("name", untimed_names())
 def test_tlc_finds_documented_violation_in_broken_specs(name: str) -> None:
     result = run_tlc(*export_tla(model_of_broken(name), symmetry=True))
@@ -45,6 +46,7 @@ def compare_with_tlc(model: Model) -> Outcome:
     return outcome
 
 
+@pytest.mark.exhaustive_cases("production_register")
 @pytest.mark.parametrize("path", [path for path in UNTIMED if path != PRODUCTION_MEMBERS], ids=lambda path: path.stem)
 def test_tlc_confirms_builtin_specs(path: Path) -> None:
     compare_with_tlc(build_quick_model(load(path)[0]))

@@ -66,6 +66,7 @@ def model_is_safe(settings: Settings, pause: int = 0, spec_text: str | None = No
     return run_query(protocol, settings, query).holds
 
 
+@pytest.mark.exhaustive_cases("sub-second retry")
 @pytest.mark.parametrize(
     ("settings", "effective", "safe"),
     [(Settings(1_900, 1_000, 200, 200, 100), 1_000, 4_000), (Settings(2_000, 1_500, 100, 100, 100), 2_000, 5_000)],
@@ -107,6 +108,7 @@ def test_slow_reply_to_acquisition_causes_split_brain() -> None:
     assert "verdict model-checked" in analysis.method
 
 
+@pytest.mark.gate_cases("1000-500-1000-2000", "2000-1000-500-500", "2000-1500-1000-2000")
 @pytest.mark.parametrize("settings", GRID, ids=lambda item: f"{item.renew}-{item.retry}-{item.delay}-{item.drain}")
 def test_formula_and_model_agree_on_shortest_safe_lease(settings: Settings) -> None:
     """The model's lease is not truncated here, so that the two must agree to within one time step."""
@@ -156,6 +158,7 @@ def test_rounded_formula_covers_rounded_model(settings: Settings) -> None:
     assert run_query(load_spec(RENEWAL_SPEC), safe, make_query(safe, query.tick)).holds
 
 
+@pytest.mark.exhaustive_cases("settings0", "settings2", "settings3", "settings4")
 @pytest.mark.parametrize("settings", VARIED)
 def test_advised_lease_and_pause_margin_match_model(settings: Settings) -> None:
     lease = analyze_client_go(settings).safe_duration
@@ -179,6 +182,7 @@ def test_advised_lease_under_drift_matches_model() -> None:
     assert not model_is_safe(replace(settings, duration=15_000))
 
 
+@pytest.mark.exhaustive(reason="the gate has a smaller test of the same behavior")
 @pytest.mark.parametrize("settings", [SMALL, VARIED[3], Settings(6_000, 1_000, 500, 500, 1_000)])
 def test_overlap_matches_model(settings: Settings) -> None:
     # Losses end when the clock for `recovers` starts, so the server drops requests by an action instead.

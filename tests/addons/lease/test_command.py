@@ -140,6 +140,9 @@ def test_lease_without_margin_is_not_reported_as_an_overlap() -> None:
     assert "for up to 0 ms" not in result.stdout
 
 
+@pytest.mark.exhaustive_cases(
+    "etcd --ttl 2s-both can stay active for up to 3 s after the network stops losing messages"
+)
 @needs_compiler
 @pytest.mark.parametrize(
     ("arguments", "line"),

@@ -68,6 +68,7 @@ def test_safe_ttl_is_exact_to_the_finest_tick(monkeypatch: pytest.MonkeyPatch) -
         assert search._find_safe_ttl(case) == needed
 
 
+@pytest.mark.exhaustive_cases("1000-1000", "1000-2000")
 @needs_compiler
 @pytest.mark.parametrize(("drain", "delay"), [(1_000, 1_000), (3_000, 1_000), (1_000, 2_000)])
 def test_etcd_overlap_is_the_lateness_of_its_client(drain: int, delay: int) -> None:
@@ -77,6 +78,7 @@ def test_etcd_overlap_is_the_lateness_of_its_client(drain: int, delay: int) -> N
     assert check_property(case, OVERLAP_ENDS).latest == delay + 1_000 + drain
 
 
+@pytest.mark.exhaustive_cases("elector0-2000-0", "elector1-6000-1000", "elector2-9000-4000")
 @needs_compiler
 @pytest.mark.parametrize(
     ("elector", "ttl", "drain"),
@@ -118,6 +120,7 @@ def test_redis_leaves_a_third_of_the_ttl(drain: int) -> None:
     assert check_property(case, NO_SPLIT_BRAIN).holds is (drain + 3_000 < 6_000)
 
 
+@pytest.mark.exhaustive_cases("18000")
 @needs_compiler
 @pytest.mark.parametrize("timeout", [9_000, 18_000])
 def test_zookeeper_fatal_stall(timeout: int) -> None:

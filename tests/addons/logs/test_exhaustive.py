@@ -209,6 +209,7 @@ def validate(folder, logs, always_logged, rules=RULES):
     return api.validate_logs(api.parse(SPEC), folder / "map.toml", files, nodes=NODES)
 
 
+@pytest.mark.exhaustive_cases("0", "1")
 @pytest.mark.parametrize("seed", range(3))
 def test_verdict_equals_exhaustive_search(seed, tmp_path):
     rng = random.Random(seed)
@@ -228,6 +229,7 @@ def test_win_without_the_line_of_its_vote_is_rejected(tmp_path):
     assert validate(tmp_path, logs, ["receive vote"]).answer == "not explained"
 
 
+@pytest.mark.exhaustive_cases("lower term after a restart")
 @pytest.mark.parametrize("is_forgotten", [False, True], ids=["last line", "lower term after a restart"])
 def test_undone_vote_needs_its_request(is_forgotten, tmp_path):
     """Node 0 logs a vote that it never stores. The vote has no effect, but some node must have asked for it."""

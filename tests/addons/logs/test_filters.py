@@ -28,6 +28,7 @@ def grep(pattern, log):
     return [line for line in log if bool(re.search(pattern.lstrip("-"), line, re.I)) != pattern.startswith("-")]
 
 
+@pytest.mark.exhaustive_cases("etcd-etcd-text-3-leader", "nats-nats-3-leader")
 @pytest.mark.parametrize(("system", "recording", "pattern"), CASES)
 def test_filtered_logs_are_not_rejected(system, recording, pattern, tmp_path):
     logs = [grep(pattern, log[:120]) for log in read_recording(recording)]
@@ -35,6 +36,7 @@ def test_filtered_logs_are_not_rejected(system, recording, pattern, tmp_path):
     assert result.answer != "not explained", result.to_text()
 
 
+@pytest.mark.exhaustive_cases("one member", "two files")
 @pytest.mark.parametrize(
     "patterns",
     [

@@ -38,6 +38,7 @@ def assert_rejected(system, paths, term):
     return verdict["rejection"]
 
 
+@pytest.mark.exhaustive_cases("etcd-json-5")
 @pytest.mark.parametrize("name", NAMES)
 def test_recording_is_explained(name):
     logs = read_recording(name)
@@ -47,6 +48,7 @@ def test_recording_is_explained(name):
     assert verdict["explanation"]["leaderships"] >= len(find_lines(logs, r"became leader|\+elected-leader")) > 10
 
 
+@pytest.mark.gate_cases("etcd-text-3-0", "sentinel-3-0", "sentinel-5-0")
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("name", NAMES)
 def test_recording_with_gaps_is_explained(name, seed, tmp_path):
@@ -54,6 +56,14 @@ def test_recording_with_gaps_is_explained(name, seed, tmp_path):
     assert result, result.to_text()
 
 
+@pytest.mark.gate_cases(
+    "sentinel-3-two votes",
+    "sentinel-3-forgotten vote",
+    "sentinel-3-forgotten epoch",
+    "sentinel-3-two leaders",
+    "sentinel-3-no quorum",
+    "sentinel-3-deleted votes",
+)
 @pytest.mark.parametrize(
     ("name", "fault"),
     [*(("etcd-json-5", fault) for fault in ETCD_FAULTS), *(("sentinel-3", fault) for fault in SENTINEL_FAULTS)],
@@ -139,6 +149,7 @@ def wrap_in_json(line):
     return json.dumps({"log": line, "stream": "stderr"}) + "\n"
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 @pytest.mark.parametrize(
     "convert",
     [wrap_in_json, lambda line: line.replace("\n", "\r\n"), lambda line: f"\x1b[32m{line[:-1]}\x1b[0m\n"],

@@ -40,12 +40,14 @@ def validate_quickly(ranges, folder, monkeypatch):
     return validate("etcd", sorted(folder.iterdir()))
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.parametrize("ranges", [GAP_AFTER_HEARTBEAT, RESTART_AFTER_GAP], ids=["heartbeat", "restart"])
 def test_logs_with_long_gaps_are_explained_without_going_back(ranges, tmp_path, monkeypatch):
     monkeypatch.setattr(Search, "_roll_back", lambda *_: pytest.fail("the search went back"))
     assert validate_quickly(ranges, tmp_path, monkeypatch)
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_quick_attempt_repairs_an_unlucky_choice(tmp_path, monkeypatch):
     monkeypatch.setattr(
         Timeline, "find_waiting_place", lambda _timeline, _start, end: end

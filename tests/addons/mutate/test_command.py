@@ -24,6 +24,7 @@ def spec(tmp_path: Path) -> Path:
     return file
 
 
+@pytest.mark.exhaustive(reason="it tests a frozen feature, and not for a wrong verdict")
 @needs_compiler
 def test_mutate_lists_survivors_first_with_traces(spec: Path) -> None:
     done = run_cli("mutate", str(spec), "--check", "quick")
@@ -36,6 +37,7 @@ def test_mutate_lists_survivors_first_with_traces(spec: Path) -> None:
     assert "  one_leader_per_token " in rest
 
 
+@pytest.mark.exhaustive(reason="it tests a frozen feature, and not for a wrong verdict")
 @needs_compiler
 def test_mutate_json_has_result_for_each_mutant(spec: Path) -> None:
     done = run_cli("mutate", str(spec), "--json", "--within", "2 nodes", "--jobs", "2")
@@ -72,6 +74,7 @@ def test_mutate_rejects_invalid_options(arguments: tuple[str, ...], description:
     assert done.stdout == ""
 
 
+@pytest.mark.exhaustive(reason="it tests a frozen feature, and not for a wrong verdict")
 @needs_compiler
 def test_ctrl_c_stops_mutate_with_partial_results(spec: Path, tmp_path: Path) -> None:
     cache = tmp_path / "cache"

@@ -28,6 +28,7 @@ def prove(full, sizes, core=CORE):
     return prove_recovery(build_refinement_mapping(protocol(full), protocol(core)), sizes, 600, DEFAULT_RUN)
 
 
+@pytest.mark.exhaustive(reason="it tests a frozen feature, and not for a wrong verdict")
 def test_every_quorum_can_elect():
     assert prove(FULL, [3, 4, 5]) == (Recovery("a_leader_is_followed", (3, 4, 5)),)
 
@@ -37,6 +38,7 @@ def test_dead_end_is_found_with_five_nodes():
         assert prove(SILENT, [5]) == ()
 
 
+@pytest.mark.exhaustive_cases("invariant is not inherited", "silent denial")
 @pytest.mark.parametrize(
     ("full", "core"),
     [
@@ -53,6 +55,7 @@ def test_recovery_is_not_proved_without_its_reasons(full, core):
         assert prove(full, [3], core) == ()
 
 
+@pytest.mark.exhaustive(reason="it tests a frozen feature, and not for a wrong verdict")
 def test_check_proves_recovery_when_only_that_property_is_selected():
     spec = protocol(FULL)
     row = check_from("3 nodes, term <= 2, version <= 0", spec, "test")

@@ -135,6 +135,7 @@ MEMBERS, DEPLOYED = (
 )
 
 
+@pytest.mark.exhaustive(reason="it tests a frozen feature, and not for a wrong verdict")
 def test_production_members_spec_refines_members_spec() -> None:
     assert check_refinement(build_refinement_mapping(protocol(DEPLOYED), protocol(MEMBERS)), [3, 4, 5], 600).proved == (
         3,
@@ -143,6 +144,12 @@ def test_production_members_spec_refines_members_spec() -> None:
     )
 
 
+@pytest.mark.gate_cases(
+    "    if (c, v) >= (config_term, version):\\n-    if c >= config_term:\\n",
+    "        config_term := term\\n-",
+    "2 * size(s & members) > size(members)-2 * size(s) > size(members)",
+    "invariant only_members_ask -#",
+)
 @pytest.mark.parametrize(
     ("before", "after"),
     [

@@ -113,6 +113,7 @@ def test_bmc_without_z3_prints_install_hint(tmp_path: Path) -> None:
     assert "pip install z3-solver" in done.stderr
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_bmc_exits_cleanly_on_interrupt() -> None:
     running = subprocess.Popen(
         cli_command("bmc", RAFT, "--depth", "100", "--progress"),

@@ -278,6 +278,7 @@ def test_liveness_checkpoint_resumes_and_reports_its_size(tmp_path: Path) -> Non
 # Interruptions --------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.exhaustive_cases("native")
 @pytest.mark.parametrize("engine", [pytest.param("native", marks=needs_compiler), "python"])
 def test_ctrl_c_gives_the_partial_verdict(engine: str) -> None:
     asked = cli_command("check", RAFT, "--within", LARGE, "--engine", engine, "--progress")
@@ -310,6 +311,7 @@ def test_repeated_ctrl_c_prints_no_traceback() -> None:
     assert b"Traceback" not in told
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 @pytest.mark.parametrize("form", [(), ("--json",)])
 def test_broken_pipe_does_not_change_exit_status(form: tuple[str, ...]) -> None:
     with subprocess.Popen(
@@ -327,6 +329,7 @@ def test_broken_pipe_does_not_change_exit_status(form: tuple[str, ...]) -> None:
     assert told == b""
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="there is no /dev/full")
 def test_full_stdout_device_exits_with_2() -> None:
     with Path("/dev/full").open("w") as full:

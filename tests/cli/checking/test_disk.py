@@ -22,6 +22,7 @@ SOME = (RAFT, "--within", "4 nodes, term <= 3", "-p", "one_leader_per_token")
 """46,066 states."""
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @needs_compiler
 def test_search_spills_to_disk_at_memory_limit(tmp_path: Path) -> None:
     without = run(*SOME, "--memory", "500K")
@@ -41,6 +42,7 @@ def test_disk_search_finds_same_counterexample(tmp_path: Path) -> None:
     assert strip_measurements(done.stdout) == strip_measurements(run("vote_forgotten", "--json").stdout)
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @needs_compiler
 def test_liveness_does_not_spill_to_disk(tmp_path: Path) -> None:
     done = run(RAFT, "--within", "4 nodes, term <= 3", "--memory", "500K", "--disk", str(tmp_path), "--verbose")
@@ -59,6 +61,7 @@ def test_disk_search_resumes_from_checkpoint(tmp_path: Path) -> None:
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 @needs_compiler
 @pytest.mark.parametrize("end", ["Ctrl-C", "kill", "full"])
 def test_disk_files_are_removed_on_interrupt_or_full_disk(tmp_path: Path, end: str) -> None:

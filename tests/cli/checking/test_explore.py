@@ -172,6 +172,7 @@ def test_fault_checkbox_changes_only_its_own_fault(browser: sync_api.Browser, ex
     assert page.wrong == []
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_no_page_is_saved_without_counterexample(tmp_path: Path) -> None:
     (tmp_path / "bad.elect").write_text("protocol p\nprocess node:\n    term: nat = 0\nsafety small: trm <= 3\n")
     page = tmp_path / "run.html"

@@ -106,6 +106,7 @@ BUGS = ROOT / "bench/specs/liveness_bugs"
 DEAD_NOMINEE = (BUGS / "later_outages/dead_nominee.elect").read_text()
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 @pytest.mark.parametrize("removed", ["failover_in_time ", "failover with"], ids=["plain goal", "only a deadline"])
 def test_needless_election_is_counted_and_changes_no_exit_status(tmp_path, removed):
     status, verdict = check(tmp_path, re.sub(f"recovers {removed}.*\n(    .*\n)*", "", DEAD_NOMINEE))
@@ -114,12 +115,14 @@ def test_needless_election_is_counted_and_changes_no_exit_status(tmp_path, remov
     assert all(("explanation" in item) == (item in deposing) for item in verdict["needless_elections"])
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_needless_election_matches_golden(tmp_path):
     output = run(tmp_path, "check", DEAD_NOMINEE).stdout
     section = output[output.index("Stability:") : output.index("Not covered:")]
     assert_golden(ROOT / "tests/cli/golden/needless_election.txt", section)
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_report_has_the_needless_election_and_verifies(tmp_path):
     run(tmp_path, "report", DEAD_NOMINEE, "--out", "report.html")
     report = parse_report((tmp_path / "report.html").read_text()).report

@@ -30,6 +30,7 @@ def test_fmt_check_changes_nothing_and_fails(tmp_path: Path) -> None:
     assert (tmp_path / "a.elect").read_text(encoding="utf-8") == "protocol  a\n"
 
 
+@pytest.mark.exhaustive(reason="the gate has a smaller test of the same behavior")
 def test_fmt_check_passes_builtin_specs() -> None:
     specs = [str(path) for folder in ("protocols", "broken") for path in (ROOT / "spec" / folder).glob("*.elect")]
     done = run_cli("fmt", "--check", *specs, cwd=ROOT)

@@ -151,6 +151,7 @@ def installed(wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     return python.parent
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_installed_wheel_cluster_fails_over_after_leader_kill(installed: Path, tmp_path: Path) -> None:
     alone = subprocess.run(
         [str(installed / "python"), "-I", "-c", "import oneleader"], capture_output=True, timeout=60, check=False
@@ -174,6 +175,7 @@ def test_installed_wheel_cluster_fails_over_after_leader_kill(installed: Path, t
         assert cluster.stop() == [0, 0, 0]
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 @pytest.mark.parametrize("name", [None, "raft-election"])
 def test_upgrade_wheel_reports_a_changed_name(name: str | None, tmp_path: Path) -> None:
     options = ("--upgrades", "raft", "--within", "2 nodes, term <= 1", *(("--name", name) if name else ()))

@@ -66,6 +66,7 @@ def left(pid: int, folder: Path) -> list[str]:
     return [*folders, *(line for line in commands if str(folder) in line)]
 
 
+@pytest.mark.exhaustive_cases("2")
 @pytest.mark.parametrize("seed", [1, 2])
 def test_chaos_run_has_no_split_brain(tmp_path: Path, seed: int) -> None:
     disks = "limits" if sys.platform == "linux" else "sound"
@@ -155,6 +156,7 @@ def test_chaos_with_membership_and_spec_changes_has_no_split_brain(tmp_path: Pat
     assert world.faults["node restarted with the other spec"] > 0
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 @pytest.mark.parametrize("mistake", ["forget_the_vote", "send_before_store", "go_on_after_a_failed_store"])
 def test_chaos_detects_injected_runtime_bug(tmp_path: Path, mistake: str) -> None:
     """By the very checks that a run without one passes."""

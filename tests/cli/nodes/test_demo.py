@@ -53,6 +53,7 @@ def left(folder: Path) -> list[str]:
     return cwds
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_demo_runs_script_to_completion(tmp_path: Path) -> None:
     script = "kill leader; wait; restart all; wait; pause leader; wait; resume all; cut leader; wait; heal all"
     done = run(tmp_path, "--script", script)
@@ -68,6 +69,7 @@ def test_demo_runs_script_to_completion(tmp_path: Path) -> None:
     assert left(tmp_path) == []
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_demo_supports_several_process_types(tmp_path: Path) -> None:
     script = "wait; kill storage1; restart client1; restart 5; wait"
     done = run(tmp_path, "spec/protocols/lock_service.elect", "--script", script)
@@ -78,6 +80,7 @@ def test_demo_supports_several_process_types(tmp_path: Path) -> None:
     assert left(tmp_path) == []
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_demo_triggers_actions_needed_to_elect(tmp_path: Path) -> None:
     done = run(tmp_path, "spec/protocols/ring.elect", "--script", "wait")
     assert done.returncode == 0
@@ -87,6 +90,7 @@ def test_demo_triggers_actions_needed_to_elect(tmp_path: Path) -> None:
     assert LEADS.search(done.stdout)
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_demo_reports_script_timeout(tmp_path: Path) -> None:
     done = run(tmp_path, "--seconds", "0.5", "--script", "kill all; wait")
     assert done.returncode == 1
@@ -95,6 +99,7 @@ def test_demo_reports_script_timeout(tmp_path: Path) -> None:
     assert left(tmp_path) == []
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 @pytest.mark.parametrize("sign", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
 def test_demo_cleans_up_when_stopped(sign: signal.Signals, tmp_path: Path) -> None:
     process = subprocess.Popen(
@@ -114,6 +119,7 @@ def test_demo_cleans_up_when_stopped(sign: signal.Signals, tmp_path: Path) -> No
     assert left(tmp_path) == []
 
 
+@pytest.mark.gate_cases("arguments1---seconds: expected a number greater than 0, got 0", "arguments6-nowhere.elect")
 @pytest.mark.parametrize(
     ("arguments", "told"),
     [

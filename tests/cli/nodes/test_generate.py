@@ -99,6 +99,7 @@ def test_generate_accepts_empty_directory(tmp_path: Path) -> None:
     assert files(out) == FILES
 
 
+@pytest.mark.exhaustive_cases("production")
 @pytest.mark.parametrize("spec", ["raft", "production"])
 def test_runtime_from_omits_vendored_runtime(tmp_path: Path, spec: str) -> None:
     out = tmp_path / "elected"

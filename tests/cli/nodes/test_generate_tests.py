@@ -90,6 +90,7 @@ def change(folder: Path, before: str, after: str) -> None:
     path.write_text(text.replace(before, after), encoding="utf-8")
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_generated_tests_pass_for_raft(raft: Path) -> None:
     assert names(raft / "tests") >= FILES
     ran = pytest_on(raft / "tests")
@@ -97,6 +98,7 @@ def test_generated_tests_pass_for_raft(raft: Path) -> None:
     assert "passed" in ran.stdout
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 @pytest.mark.parametrize("name", OTHERS)
 def test_generated_tests_pass_for_each_protocol(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     # `test_known_specs.py` says which specs are refused. The search for a violation does not affect these files.
@@ -117,6 +119,7 @@ def test_generated_tests_pass_for_each_protocol(name: str, tmp_path: Path, monke
     assert ran.returncode == PASSED, ran.stdout
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_generated_tests_import_only_allowed_modules(raft: Path) -> None:
     allowed = {"msgspec", "pytest", "hypothesis", "elected", *sys.stdlib_module_names}
     for path in (raft / "tests").glob("*.py"):
@@ -127,6 +130,12 @@ def test_generated_tests_import_only_allowed_modules(raft: Path) -> None:
                 assert (node.module or "").split(".")[0] in allowed
 
 
+@pytest.mark.exhaustive_cases(
+    "runs-return 2 * len(s) > len(now.everyone-return 9 * len(s) > len(now.everyone-TwoLeaders",
+    "steps-if t < now.term:-if t <= now.term:-steps.ndjson:",
+    "values-        voted_for=state.voted_for,\\n    )-    )-voted_for",
+    'values-    durable=(\\n        "term",\\n-    durable=(\\n-DURABLE',
+)
 @pytest.mark.parametrize(
     ("file", "before", "after", "said"),
     [
@@ -157,12 +166,14 @@ def test_generated_tests_report_missing_package(copy: Path) -> None:
     assert "Traceback" not in ran.stderr
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_generated_tests_fall_back_to_installed_package(copy: Path) -> None:
     (copy / "site").mkdir()
     (copy / "elected").rename(copy / "site/elected")
     assert pytest_on(copy / "tests", "-k", "steps").returncode == PASSED
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_generated_tests_detect_spec_hash_mismatch(copy: Path) -> None:
     path = copy / "elected/messages.py"
     path.write_text(path.read_text(encoding="utf-8").replace('SPEC_SHA256 = "', 'SPEC_SHA256 = "0'), encoding="utf-8")
@@ -171,6 +182,7 @@ def test_generated_tests_detect_spec_hash_mismatch(copy: Path) -> None:
     assert "generate the package and its tests again together" in ran.stdout
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_generated_tests_work_with_external_runtime_and_other_directory(tmp_path: Path) -> None:
     out, folder = tmp_path / "lib/elected", tmp_path / "a/tests"
     out.parent.mkdir()

@@ -26,6 +26,7 @@ SERVERS = ("etcd", "zookeeper", "redis")
 PAUSES = 2
 
 
+@pytest.mark.exhaustive_cases("consul", "hosted", "kubernetes")
 @pytest.mark.parametrize(
     "system", [pytest.param(name, marks=pytest.mark.external(name)) if name in SERVERS else name for name in SETTINGS]
 )

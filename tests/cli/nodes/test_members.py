@@ -68,6 +68,7 @@ def read_documented_commands(cluster: Nodes) -> list[list[str]]:
     return [[*words[:-1], cluster.addresses[int(words[-2][4:])]] if ":" in "".join(words) else words for words in lines]
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_documented_commands_change_members_without_new_certificates(command: tuple[str, ...], tmp_path: Path) -> None:
     cluster = Nodes(command, tmp_path, size=5, founders=3)
     for number in cluster.http:
@@ -110,6 +111,7 @@ def test_documented_commands_change_members_without_new_certificates(command: tu
     assert json.loads(found.stdout)["exit_status"] == 0
 
 
+@pytest.mark.exhaustive(reason="a failure only makes a node refuse an operation, or wait")
 def test_membership_follows_config_file_on_reload(command: tuple[str, ...], tmp_path: Path) -> None:
     def logged(words: str, of: int = 1) -> None:
         eventually(lambda: words in (tmp_path / f"node{of}.log").read_text(encoding="utf-8") or None, words)
@@ -143,6 +145,7 @@ def test_rejected_member_list_is_not_retried_on_reload(command: tuple[str, ...],
             eventually(lambda words=words: words in (tmp_path / "node1.log").read_text("utf-8") or None, words)
 
 
+@pytest.mark.exhaustive(reason="a failure only makes a node refuse an operation, or wait")
 def test_a_member_moves_to_another_address(command: tuple[str, ...], tmp_path: Path) -> None:
     def reaches(of: int) -> bool | None:
         return (cluster.status(of) or {}).get("connected", {}).get("node3")
@@ -158,6 +161,7 @@ def test_a_member_moves_to_another_address(command: tuple[str, ...], tmp_path: P
         eventually(lambda: reaches(2) or None, "another member that has found it")
 
 
+@pytest.mark.exhaustive(reason="a failure only makes a node refuse an operation, or wait")
 def test_sighup_reloads_addresses_and_the_moved_node_can_lead(tmp_path: Path) -> None:
     with nodes((sys.executable, "-m", "oneleader.generated.production"), tmp_path) as cluster:
         eventually(lambda: all((cluster.status(n) or {}).get("leader") for n in (1, 2, 3)), "a leader")
@@ -222,6 +226,7 @@ def test_joining_node_is_not_a_member_until_caught_up(command: tuple[str, ...], 
         assert "node4 is now a member" in ask(cluster, asked, "add", "node4", cluster.addresses[4])
 
 
+@pytest.mark.exhaustive(reason="a failure only makes a node refuse an operation, or wait")
 def test_node_stops_cleanly_with_membership_command_pending(command: tuple[str, ...], tmp_path: Path) -> None:
     with nodes(command, tmp_path, size=4, founders=3) as cluster:
         asked, _ = eventually(cluster.leader, "a leader")
@@ -236,6 +241,7 @@ def test_node_stops_cleanly_with_membership_command_pending(command: tuple[str, 
     assert "Traceback" not in (tmp_path / f"node{asked}.log").read_text(encoding="utf-8")
 
 
+@pytest.mark.exhaustive(reason="a failure only makes a node refuse an operation, or wait")
 def test_member_without_address_can_be_removed(command: tuple[str, ...], tmp_path: Path) -> None:
     """As where its address was given to a newcomer, and then all were restarted."""
     with nodes(command, tmp_path, size=5, founders=3) as cluster:
@@ -260,6 +266,7 @@ def test_member_without_address_can_be_removed(command: tuple[str, ...], tmp_pat
         assert "node4 was removed: stop it if it is still running" in ask(cluster, asked, "remove", "node4")
 
 
+@pytest.mark.exhaustive(reason="a failure only makes a node refuse an operation, or wait")
 def test_node_rejoins_after_all_known_peers_replaced(command: tuple[str, ...], tmp_path: Path) -> None:
     with nodes(command, tmp_path, size=6, founders=3) as cluster:
         eventually(lambda: all((cluster.status(n) or {}).get("leader") for n in (1, 2, 3)), "a leader of all founders")
@@ -316,6 +323,7 @@ def test_restored_node_stays_out_if_it_cannot_rejoin(tmp_path: Path, command: tu
         assert (cluster.status(1) or {})["failure"] is None
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_documented_bundle_and_upgrade_commands_work(tmp_path: Path) -> None:
     page = (ROOT / "docs" / "how-to" / "change-a-cluster.md").read_text(encoding="utf-8")
     named = re.findall(r"`oneleader ((?:bundle|upgrade) [^`]+)`", page)

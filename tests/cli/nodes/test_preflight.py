@@ -21,6 +21,7 @@ def list_warnings(protocol, spec, refuse_unsafe=True):
     return list(vet_or_exit(protocol, spec, refuse_unsafe=refuse_unsafe).warnings)
 
 
+@pytest.mark.exhaustive_cases("lease")
 @needs_compiler
 @pytest.mark.parametrize("name", ["production", "raft", "lease"])
 def test_preflight_has_no_warnings_for_deployable_specs(name: str) -> None:

@@ -198,10 +198,7 @@ def test_impossible_size_is_bad_input(nodes, tmp_path):
     assert run_cli("generate", "mine.elect", "--nodes", nodes, "--out", "elector", cwd=tmp_path).returncode == 2
 
 
-@pytest.mark.parametrize(
-    "name",
-    [name if name in ("production", "raft") else pytest.param(name, marks=pytest.mark.exhaustive) for name in PROVED],
-)
+@pytest.mark.parametrize("name", PROVED)
 def test_built_in_specs_that_skip_the_proof_are_proved(name):
     protocol = api.load(name)
     subject = remove_delay_limit(add_real_faults(protocol))

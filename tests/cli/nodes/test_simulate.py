@@ -88,6 +88,7 @@ def test_simulate_prints_replayable_counterexample(tmp_path: Path) -> None:
     assert "one_leader_per_token is false at the end" in replayed.stdout
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_simulate_result_is_independent_of_job_count() -> None:
     def told(*more: str) -> Any:
         found = json.loads(run(*WRONG, "--json", *more).stdout)
@@ -101,6 +102,7 @@ def test_simulate_result_is_independent_of_job_count() -> None:
     assert again["wrong"] == one["wrong"]
 
 
+@pytest.mark.exhaustive_cases("arguments1", "arguments0")
 @pytest.mark.parametrize("arguments", [WRONG, (RAFT, "--runs", "3"), (RAFT, "--faults", "lie", "--runs", "20")])
 def test_simulate_json_matches_schema(arguments: tuple[str, ...]) -> None:
     done = run(*arguments, "--json")
@@ -142,6 +144,7 @@ def test_simulate_rejects_invalid_options(arguments: tuple[str, ...], said: str)
     assert done.stdout == ""
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_ctrl_c_stops_simulate_and_its_workers() -> None:
     process = subprocess.Popen(
         cli_command("simulate", RAFT, "--runs", "1000000", "--progress"),
@@ -177,6 +180,7 @@ def test_simulate_rejects_inapplicable_membership_and_upgrade_options(more: tupl
     assert (done.returncode, why in done.stderr) == (2, True), done.stderr
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_simulate_runs_upgrades_with_parallel_jobs() -> None:
     done = run("production", "--upgrades", RAFT, "--runs", "2", "--jobs", "2", "--json")
     said = json.loads(done.stdout)

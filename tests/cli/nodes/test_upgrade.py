@@ -76,6 +76,7 @@ def test_unsafe_upgrade_trace_is_saved_with_its_spec(specs: Path) -> None:
     assert again.returncode == 0 and "runs votes -> choices" in again.stdout, again.stderr
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_upgrade_json_matches_schema(specs: Path) -> None:
     begin = ("--begin", "choice = voted_for", "--begin", "voted_for = choice")
     for more, status in ((begin, 0), ((), 1)):
@@ -85,6 +86,7 @@ def test_upgrade_json_matches_schema(specs: Path) -> None:
         assert (said["exit_status"], said["stopped"] is None) == (status, status == 0)
 
 
+@pytest.mark.exhaustive_cases("other-more2-0-only by a full-cluster restart")
 @pytest.mark.parametrize(
     ("new", "more", "status", "told"),
     [

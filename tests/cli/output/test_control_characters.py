@@ -44,6 +44,7 @@ def run(directory: Path, *arguments: str, terminal: bool = False) -> tuple[int, 
     return process.returncode, output.decode()
 
 
+@pytest.mark.exhaustive_cases("check-fails-1-terminal", "check-violated-1-pipe")
 @pytest.mark.parametrize("terminal", [True, False], ids=["terminal", "pipe"])
 @pytest.mark.parametrize(
     ("command", "outcome", "status"), [("check", "violated", 1), ("check", "fails", 1), ("show", "holds", 0)]
@@ -89,6 +90,7 @@ def test_saved_trace_can_be_turned_into_a_page(tmp_path: Path) -> None:
     assert json.loads(data[1])["text"] == write_spec("violated")
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 @pytest.mark.parametrize("arguments", ["demo raft --seconds 1", "compare raft --nodes 2 --trials 2 --samples 10"])
 def test_styled_commands_still_send_their_escape_sequences(arguments: str, tmp_path: Path) -> None:
     _, output = run(tmp_path, *arguments.split(), terminal=True)

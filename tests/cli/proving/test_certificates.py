@@ -16,6 +16,7 @@ pytestmark = pytest.mark.slow
 NODE = (sys.executable, "-m", "oneleader.generated.raft")
 
 
+@pytest.mark.exhaustive(reason="a failure only makes a node refuse an operation, or wait")
 def test_certificates_are_renewed_while_nodes_run(tmp_path: Path) -> None:
     cluster = Nodes(NODE, tmp_path)
     for number in cluster.http:

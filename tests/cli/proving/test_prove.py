@@ -49,6 +49,7 @@ def test_prove_rejects_invalid_input(arguments: tuple[str, ...], said: str) -> N
     assert "Traceback" not in found.stderr
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 @pytest.mark.real_solvers
 def test_interrupting_a_search_leaves_no_traceback() -> None:
     command = cli_command("prove", RAFT, "--fresh", "--progress", "--verbose")
@@ -64,6 +65,7 @@ def test_interrupting_a_search_leaves_no_traceback() -> None:
     assert "Traceback" not in rest
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 @pytest.mark.parametrize("missing", ["z3", "pysat"])
 def test_missing_solver_is_reported_before_proving(missing: str, tmp_path: Path) -> None:
     (tmp_path / f"{missing}.py").write_text("raise ImportError\n")
@@ -97,6 +99,7 @@ def test_partial_proof_writes_no_certificate(tmp_path: Path) -> None:
     assert not (tmp_path / "certificate").exists()
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_invariant_in_spec_skips_inference() -> None:
     spec = ROOT / "tests" / "modelcheck" / "proof" / "raft_with_invariant.elect"
     found = run("prove", str(spec), "--sizes", "3,any", "--progress", "--verbose")
@@ -105,6 +108,7 @@ def test_invariant_in_spec_skips_inference() -> None:
     assert "candidates" not in found.stderr
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_counterexample_to_induction_is_shown_as_unknown(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     # On a busy machine, the usual limit ends before the counterexample is found.
     monkeypatch.setattr("oneleader.modelcheck.proof.explain.counterexamples.MIN_CTI_SECONDS", 600.0)
@@ -120,6 +124,7 @@ def test_counterexample_to_induction_is_shown_as_unknown(tmp_path: Path, monkeyp
     assert "raft: unknown" in found.stdout
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_inferred_proof_rechecks_and_its_spec_is_reusable(tmp_path: Path) -> None:
     spec, folder = str(ROOT / "spec" / "protocols" / "raft.elect"), str(tmp_path / "certificate")
     found = run("prove", spec, "--sizes", "any", "--out", folder, "--quiet")
@@ -133,6 +138,7 @@ def test_inferred_proof_rechecks_and_its_spec_is_reusable(tmp_path: Path) -> Non
     assert run("prove", again, "--no-search", "--sizes", "any", "--quiet").returncode == 0
 
 
+@pytest.mark.exhaustive(reason="the gate has a smaller test of the same behavior")
 @pytest.mark.parametrize("protocol", PROVED)
 def test_builtin_protocols_are_proved_for_every_size(protocol: str, tmp_path: Path) -> None:
     """The others rest on how late a message may be, of which there is no proof for any number of processes."""
@@ -146,6 +152,7 @@ def test_builtin_protocols_are_proved_for_every_size(protocol: str, tmp_path: Pa
     assert run("prove", again, "--no-search", "--sizes", "any", "--quiet").returncode == 0
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_viewstamped_is_proved_for_three_to_five_replicas() -> None:
     """Whose turn it is, is a sum, which is not covered for any number of replicas."""
     found = run("prove", "viewstamped", "--sizes", "3,4,5", "--quiet")
@@ -195,6 +202,7 @@ def test_invariant_search_timeout_is_reported() -> None:
     assert "ran out of time. Allow more with --search-time" in done.stdout
 
 
+@pytest.mark.exhaustive_cases("3-0")
 @pytest.mark.parametrize(("sizes", "status"), [("3", 0), ("3,4", 1)])
 def test_violation_counts_only_with_a_requested_size(sizes, status):
     result = run("prove", "half_is_enough", "--sizes", sizes, "--quiet")

@@ -84,6 +84,7 @@ def test_deadline_is_tested_in_the_deployment(options, status, tmp_path):
     assert not status or check_report(received.text, tmp_path)[0] == 0
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_report_expects_no_failover_if_the_lease_always_lapses():
     report = write_report("production", "--nodes", "3", "--round-trips", "320ms")[1].report
     assert report.lease_terms[-1].text.kind == "lease.lapses"
@@ -121,6 +122,7 @@ def test_report_leaves_out_the_states_that_compare_does():
     assert "tolerance.excused" in [remark.kind for remark in tolerance.remarks]
 
 
+@pytest.mark.exhaustive_cases("first-leader-from the start")
 @pytest.mark.parametrize(("name", "words"), [("full-link", "`channel <= 15`"), ("first-leader", "from the start")])
 def test_report_of_an_earlier_release_holds_and_names_the_corrected_result(name, words, tmp_path):
     status, output = check_report(read_fixture(f"report-v7-{name}"), tmp_path)

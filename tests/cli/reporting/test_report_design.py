@@ -65,6 +65,7 @@ def hide_versions(output: str) -> str:
     return re.sub(r"(Oneleader|cvc5) [0-9.]*[0-9]", r"\1 VERSION", output)
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_report_and_its_check_print_a_summary(directory: Path) -> None:
     checked = run_cli("report", "--check", PAGE, cwd=directory)
     assert checked.returncode == 0, checked.stdout

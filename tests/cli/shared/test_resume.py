@@ -112,6 +112,7 @@ def counting(tmp_path: Path) -> str:
     return str(tmp_path / "counting.elect")
 
 
+@pytest.mark.gate_cases("bmc-raft-SIGINT")
 @needs_compiler
 @pytest.mark.parametrize(
     ("asked", "until"),
@@ -137,12 +138,14 @@ def test_resumed_command_matches_uninterrupted_run(
     assert second.figures == commands.plain(*asked, "--json").figures
 
 
+@pytest.mark.exhaustive(reason="it tests a frozen feature, and not for a wrong verdict")
 @needs_compiler
 def test_resumed_mutate_matches_uninterrupted_run(commands: Commands, counting: str) -> None:
     asked = "mutate", counting, "--json", "--jobs", "1"
     assert commands.goes_on(*asked, until=(SIGINT, 8)).figures == commands.plain(*asked).figures
 
 
+@pytest.mark.exhaustive(reason="it tests a frozen feature, and not for a wrong verdict")
 @needs_compiler
 def test_resume_retries_timed_out_mutants(commands: Commands, counting: str) -> None:
     asked = "mutate", counting, "--json", "--jobs", "1", "--check", "few"
@@ -151,6 +154,7 @@ def test_resume_retries_timed_out_mutants(commands: Commands, counting: str) -> 
     assert commands.resumed(*asked).figures == commands.plain(*asked).figures
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @needs_compiler
 @pytest.mark.parametrize("command", ["diff", "upgrade"])
 def test_search_stopped_by_time_limit_resumes(commands: Commands, command: str) -> None:
@@ -162,6 +166,7 @@ def test_search_stopped_by_time_limit_resumes(commands: Commands, command: str) 
     assert not commands.folder.exists()
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @needs_compiler
 def test_report_and_report_check_resume(commands: Commands, counting: str) -> None:
     report = str(commands.here / "report.html")
@@ -169,6 +174,7 @@ def test_report_and_report_check_resume(commands: Commands, counting: str) -> No
     assert ": confirmed" in commands.goes_on("report", "--check", report, until=(SIGINT, 30)).shown
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @needs_compiler
 def test_upgrade_check_in_generate_resumes(commands: Commands) -> None:
     asked = "generate", "prevote", "--upgrades", "raft", "--within", "2 nodes, term <= 1"

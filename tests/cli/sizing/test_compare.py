@@ -39,6 +39,7 @@ def run_here(*arguments: str) -> tuple[int, str]:
     return done.returncode, done.stdout
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_compare_writes_table_plot_and_csv(tmp_path: Path) -> None:
     picture, lines_of_sizes = tmp_path / "sizes.svg", tmp_path / "sizes.csv"
     done = run(RAFT, *SEARCH, "--verbose", "--plot", str(picture), "--csv", str(lines_of_sizes))
@@ -60,6 +61,7 @@ def test_compare_writes_table_plot_and_csv(tmp_path: Path) -> None:
     assert three["partitions_survived_shapes"] == "[2] | 1"
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_compare_json_is_independent_of_job_count() -> None:
     def told(status: int, printed: str) -> Any:
         found = json.loads(printed)
@@ -114,6 +116,7 @@ def test_compare_reports_that_ring_never_reelects() -> None:
     assert "never" in printed
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_compare_prove_option_proves_each_size() -> None:
     done = run(RAFT, *SMALL, "--json", "--prove")
     assert [one["proof"]["status"] for one in json.loads(done.stdout)["sizes"]] == ["proved", "proved"]
@@ -183,6 +186,7 @@ def test_compare_rejects_spec_without_check_or_leader(tmp_path: Path) -> None:
     assert "has no `leader` declaration" in done.stderr
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_ctrl_c_stops_compare_and_its_workers() -> None:
     process = subprocess.Popen(
         cli_command("compare", RAFT, "--trials", "1000000", "--progress", "--jobs", "2", "--json", "--no-prove"),

@@ -31,6 +31,7 @@ def raft():
     return result
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_fault_tolerance_is_proved(raft):
     result = raft.to_json()
     SCHEMA.validate(result)
@@ -104,6 +105,7 @@ def test_tolerance_does_not_depend_on_messages_of_crashed_nodes():
     assert (size["crashes"]["survived"], crashes["node3",]) == (0, "does not")
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_default_spec_is_proved_for_all_sizes():
     done = run_cli("compare", "--json", "--trials", "20")
     result = json.loads(done.stdout)
@@ -197,6 +199,7 @@ def test_trials_that_elect_nobody_prevent_a_recommendation():
     assert api.compare(api.load("raft"), timers=timers, **arguments).to_json()["recommendation"] is None
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_timers_that_suit_the_pauses_are_kept():
     result = api.compare(api.load("raft"), nodes=[3], round_trips="2ms", pauses="50ms", prove=False, **QUICK).to_json()
     SCHEMA.validate(result)
@@ -212,6 +215,7 @@ def test_timers_with_a_failover_that_elects_nobody_are_not_recommended(monkeypat
     assert (advice.current, advice.recommended) == (failed, None)
 
 
+@pytest.mark.exhaustive(reason="it tests a frozen feature, and not for a wrong verdict")
 @pytest.mark.parametrize("asks_tune", [False, pytest.param(True, marks=pytest.mark.exhaustive)])
 def test_timers_that_let_the_lease_lapse_are_replaced_by_those_of_tune(asks_tune):
     environment = "--nodes", "3", "--round-trips", "40ms", "--pauses", "200ms", "--json"
@@ -229,6 +233,7 @@ def test_timers_are_not_blamed_for_a_cluster_that_tolerates_no_crash():
     assert advice["problem"] and not advice.get("current")
 
 
+@pytest.mark.exhaustive_cases("2 ms-False")
 @pytest.mark.parametrize(("round_trip", "is_slow"), [("2 ms", False), ("250 ms", True)])
 def test_timers_are_checked_against_the_round_trip_without_pauses(round_trip, is_slow, monkeypatch):
     monkeypatch.setattr(timer_search, "explore", lambda *_: ())

@@ -36,6 +36,7 @@ HARMLESS = ("--loss", "0", "--pauses", "none", "--start", "50 ms", "--spread", "
 run = partial(run_cli, "tune", cwd=ROOT)
 
 
+@pytest.mark.exhaustive(reason="it tests a frozen feature, and not for a wrong verdict")
 def test_tune_writes_json_csv_and_plot(tmp_path: Path) -> None:
     rows_file, picture = tmp_path / "all.csv", tmp_path / "all.svg"
     done = run(RAFT, *HARMLESS, "--json", "--csv", str(rows_file), "--plot", str(picture))
@@ -64,6 +65,7 @@ def test_tune_writes_json_csv_and_plot(tmp_path: Path) -> None:
     assert "recommended" in text
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_tune_is_deterministic_and_writes_text_and_png(tmp_path: Path) -> None:
     text = run(RAFT, *HARMLESS, "--json").stdout
     assert run(RAFT, *HARMLESS, "--json", "--jobs", "1").stdout == text
@@ -102,6 +104,7 @@ def test_tune_reports_safety_violation_in_trial() -> None:
     assert done.stderr.endswith("; run `oneleader check` for a counterexample\n")
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 @pytest.mark.skipif(sys.platform == "win32", reason="signals are not like this there")
 def test_ctrl_c_stops_tune_and_writes_nothing(tmp_path: Path) -> None:
     plot = tmp_path / "all.svg"

@@ -6,6 +6,7 @@ import subprocess
 from collections.abc import Iterable
 from pathlib import Path
 
+import pytest
 from ruff import find_ruff_bin
 
 from oneleader.codegen.python.canonical import format_module
@@ -105,10 +106,12 @@ def emitted(name: str, protocol: Protocol) -> Iterable[tuple[str, str]]:
                 yield f"{name}/tests/{one.name}", one.text
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_code_for_builtin_specs_is_ruff_clean(tmp_path: Path) -> None:
     assert_canonical(tmp_path, (file for path in (*SHIPPED, *BROKEN) for file in emitted(path.stem, protocol_at(path))))
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_code_for_random_specs_is_ruff_clean(tmp_path: Path) -> None:
     chosen, texts = random.Random(3), []
     for number in range(60):
@@ -120,6 +123,7 @@ def test_code_for_random_specs_is_ruff_clean(tmp_path: Path) -> None:
     assert_canonical(tmp_path, texts)
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_line_wrapping_matches_ruff() -> None:
     chosen = random.Random(11)
     before, after = ["if True:"], ["if True:"]

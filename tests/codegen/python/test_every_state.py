@@ -34,6 +34,7 @@ def beside(model: Model, limit: int | None = None) -> tuple[Beside, int]:
         return both, len(known)
 
 
+@pytest.mark.exhaustive_cases("prevote", "raft")
 @pytest.mark.parametrize("name", ["raft", "prevote", "ring", "lock_service"])
 def test_generated_steps_match_model_in_first_400_states(name: str) -> None:
     both, states = beside(model_at(ROOT / f"spec/protocols/{name}.elect"), 400)
@@ -41,6 +42,7 @@ def test_generated_steps_match_model_in_first_400_states(name: str) -> None:
     assert len(both.seen) >= 30
 
 
+@pytest.mark.exhaustive_cases("lock_service", "raft")
 @pytest.mark.parametrize("name", ["raft", "ring", "lock_service"])
 def test_generated_steps_match_model_in_every_state(name: str) -> None:
     both, states = beside(model_at(ROOT / f"spec/protocols/{name}.elect"))

@@ -163,6 +163,7 @@ def test_every_builtin_spec_generates_and_loads(path: Path) -> None:
     assert found_in(protocol, texts, (3,)) == ()
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_generated_code_passes_mypy(tmp_path: Path) -> None:
     shutil.copytree(ROOT / "runtime", tmp_path / "oneleader" / "runtime", ignore=shutil.ignore_patterns("__pycache__"))
     (tmp_path / "oneleader" / "__init__.py").touch()  # or the runtime is there twice, under two names
@@ -198,6 +199,7 @@ def test_sampled_python_names_generate_correctly_or_are_rejected() -> None:
     assert sum(is_right(mixed(first)) for first in range(0, len(NAMES), 6)) >= 6
 
 
+@pytest.mark.exhaustive(reason="the gate has a smaller test of the same behavior")
 def test_all_python_names_generate_correctly_or_are_rejected() -> None:
     assert sum(is_right(mixed(first)) for first in range(len(NAMES))) >= len(NAMES) // 2
 
@@ -212,6 +214,7 @@ def test_most_python_reserved_names_are_allowed() -> None:
         assert is_right(of_names(procedure=name)), name
 
 
+@pytest.mark.exhaustive_cases("_k")
 @pytest.mark.parametrize("kind", ["class", "messages", "messages_", "runtime", "len", "State", "state", "_k"])
 def test_process_type_may_share_a_module_name(kind: str) -> None:
     assert is_right(of_names(kind=kind)) or kind in ("class",)

@@ -49,6 +49,7 @@ def write_step_tests(name: str, folder: Path) -> str:
     return files["test_p_steps.py"]
 
 
+@pytest.mark.exhaustive_cases("lock_service", "prevote", "raft")
 @pytest.mark.parametrize("name", SAME)
 def test_generated_tests_kill_all_non_equivalent_mutants(name: str, tmp_path: Path) -> None:
     protocol = protocol_at(ROOT / f"spec/protocols/{name}.elect")

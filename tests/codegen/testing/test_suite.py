@@ -120,6 +120,7 @@ def test_generated_tests_support_all_types_faults_and_names() -> None:
             assert done.returncode == 0, (name, done.stdout)
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_generated_tests_pass_mypy(tmp_path: Path) -> None:
     protocols = {path.stem: protocol_at(path) for path in SHIPPED} | {"odd": protocol_of(ODD)}
     shutil.copytree(ROOT / "runtime", tmp_path / "oneleader" / "runtime", ignore=shutil.ignore_patterns("__pycache__"))

@@ -223,6 +223,7 @@ def test_variable_is_live_if_its_value_reaches_a_later_read() -> None:
     assert dead == {"done"}
 
 
+@pytest.mark.exhaustive_cases("wanted0", "wanted1", "wanted2", "wanted3")
 @pytest.mark.parametrize("wanted", [{DEAD_VARIABLES}, {DEAD_MESSAGES}, {ALWAYS_ARMED}, {SYMMETRY}, ALL])
 def test_each_reduction_keeps_verdict_witnesses_and_coverage(wanted: set[str]) -> None:
     plain = explore(raft(), Options(choice=EngineOptions(reductions=frozenset())))

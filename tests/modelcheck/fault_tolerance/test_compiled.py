@@ -37,6 +37,11 @@ CASES = [
 ]
 
 
+@pytest.mark.exhaustive_cases(
+    "broken/wiped_disk-3 nodes, term <= 1",
+    "protocols/lock_service-2 clients, 1 lock_service, 1 storage, last_token <= 1, channel <= 1",
+    "protocols/raft-4 nodes, term <= 1",
+)
 @pytest.mark.parametrize(("name", "row"), CASES)
 def test_native_engine_matches_reference(name: str, row: str) -> None:
     protocol, bounds = spec(name, row)

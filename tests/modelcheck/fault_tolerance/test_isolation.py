@@ -46,6 +46,7 @@ def model(name: str, row: str) -> tuple[Model, ReferenceEngine]:
     return build_model(protocol, bounds, bounds.sizes[0], Options()), ReferenceEngine(protocol, bounds, further=1)
 
 
+@pytest.mark.exhaustive_cases("broken/new_leader_reads_early", "broken/stale_candidate_wins")
 @pytest.mark.parametrize("name", ALL)
 def test_never_elects_agrees_with_bounded_search(name: str) -> None:
     """The search with bounds finds no election from the initial state on such a side."""

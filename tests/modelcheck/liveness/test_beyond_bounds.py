@@ -127,6 +127,7 @@ def summarize(text: str, within: str | None = None, fairness: str | None = None)
     return " ".join(" ".join(check_protocol(protocol, within=within, fairness=fairness).summarize()).split())
 
 
+@pytest.mark.exhaustive_cases("advisory_leak-somebody_leads", "joiner_has_higher_term-all_follow")
 @pytest.mark.parametrize(
     ("spec", "claim"),
     [("advisory_leak", "somebody_leads"), ("joiner_has_higher_term", "all_follow"), ("prio", "eventually_leader")],
@@ -260,6 +261,7 @@ def test_summary_reports_unknown_leads_to_once_for_all_given_values() -> None:
     assert summarize(advised).endswith("holds within bounds for 1 worker, 1 boss")
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_summary_explains_unbounded_gap_between_terms() -> None:
     summary = summarize((CASES / "prio.elect").read_text(encoding="utf-8"), fairness=RECOVERY)
     assert summary.count("Blocked run:") == summary.count("unlikely to decide eventually_leader") == 1

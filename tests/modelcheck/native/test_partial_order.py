@@ -21,6 +21,7 @@ reachable answered: count == 0 and exists answer() from a to b: a == self
 """
 
 
+@pytest.mark.exhaustive_cases("processes")
 @pytest.mark.parametrize("more", ["", LOOKING], ids=["processes", "messages"])
 def test_por_finds_hits_in_unstored_states(more: str) -> None:
     model = models.model(COUNTING + more, (3,))

@@ -41,6 +41,7 @@ def test_omitting_the_voters_keeps_the_other_clauses_and_lines(name):
     assert [claim.span for claim in reduced.properties] == [claim.span for claim in spec.properties]
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.parametrize(
     "name", [pytest.param(name, marks=() if name == "members" else pytest.mark.exhaustive) for name in SPECS]
 )

@@ -187,6 +187,7 @@ def test_long_search_shows_its_state_and_ctrl_c_keeps_it(jobs, monkeypatch, tmp_
     assert_golden(Path(__file__).parent / "golden" / "interim.txt", re.sub(r"\S+\.invariant", "FILE", shown))
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_standard_properties_do_not_wait_for_an_own_one(monkeypatch, tmp_path):
     # The standard properties need a search for the clause that no node is ready.
     announced = record_announcements(monkeypatch)
@@ -197,6 +198,7 @@ def test_standard_properties_do_not_wait_for_an_own_one(monkeypatch, tmp_path):
     assert (result.returncode, json.loads(result.stdout)["not_decided"]) == (130, ["small"])
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_advised_command_continues_from_the_saved_clauses(monkeypatch, tmp_path):
     replace_search(monkeypatch, RELAY, interrupt)
     interrupted = run_prove(tmp_path, RELAY, "--sizes", "1,2")

@@ -87,7 +87,7 @@ def test_mixed_result_is_certified_and_reused(tmp_path, monkeypatch):
     assert is_proved(protocol, compared, 2)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_own_property_is_proved_unaided():
     assert api.prove(load_commits(), sizes=[3, 4, 5], jobs=1, recovery_seconds=1e-9).answer == "proved"
 
@@ -139,6 +139,7 @@ def test_search_cannot_choose_a_network_that_hides_a_violation(tmp_path, monkeyp
         induction.prove(protocol, options)
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_stalled_search_hands_over_its_clauses():
     protocol = load_commits()
     attempts = Attempts(protocol, ProofOptions((3,)), resolve_assumptions(protocol))

@@ -83,6 +83,7 @@ def test_liveness_violation_does_not_withhold_the_safety_proof():
     assert "few" not in result.not_decided
 
 
+@pytest.mark.exhaustive_cases("out of time", "split vote")
 @pytest.mark.parametrize(
     ("options", "gap", "advice"),
     [
@@ -98,6 +99,7 @@ def test_unproved_recovery_has_a_reason_and_keeps_the_verdict(options, gap, advi
     assert advice in " ".join(result.to_text().split())
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_safety_is_announced_before_recovery_starts(tmp_path):
     (tmp_path / "election.elect").write_text(ELECTION)
     result = run_cli("prove", tmp_path / "election.elect", "--sizes", "3", "--progress", "--jobs", "1")
@@ -129,6 +131,7 @@ def test_checks_that_never_finish_leave_time_for_the_proof(monkeypatch):
     assert len(limits) == 1 and limits[0] <= 1000
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_incomplete_clauses_do_not_wait_for_the_large_checks(monkeypatch):
     monkeypatch.setattr(
         refutation, "explore_requested_sizes", lambda *_, **__: pytest.fail("a whole check has started")

@@ -78,6 +78,7 @@ safety few_terms "false, but only beyond every search for a counterexample":
 """
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_unprovable_property_does_not_withhold_the_others(monkeypatch) -> None:
     monkeypatch.setattr(induction, "plan_searches", lambda *given: plan_searches(*given)[:1])
     monkeypatch.setattr(explanations, "EXPLANATIONS", explanations.EXPLANATIONS[-1:])

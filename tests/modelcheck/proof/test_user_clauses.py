@@ -118,6 +118,7 @@ def test_token_compares_with_an_optional_pair_as_its_parts_do(template):
     assert api.check(api.parse(text)).answer == "holds within bounds"
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_search_supports_a_clause_that_compares_a_token_with_a_pair():
     text = OPTIONAL_OWNER.replace("input point(n: node): owner := n", "action claim: owner := self")
     text = text.replace("action stand:", "action stand if owner != none:")

@@ -123,6 +123,7 @@ def test_report_and_json_list_excluded_faults(proof: Proof, certificate: Path) -
     assert (certificate / "without-pause" / "any" / "initial.smt2").is_file()
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_recheck_accepts_certificate_with_excluded_faults(proof: Proof, certificate: Path) -> None:
     found = rechecked(certificate, proof.original, 20.0)
     assert found.holds, (found.wrong, found.open)
@@ -188,6 +189,13 @@ CLAIMS: list[tuple[Callable[[dict[str, Any]], None], str]] = [
 ]
 
 
+@pytest.mark.gate_cases(
+    "<lambda>-the listed properties are not those of the spec",
+    "<lambda>-timing assumptions are not those of the spec",
+    "<lambda>-is not the obligation that follows",
+    "<lambda>-does not define under these faults",
+    "<lambda>-claims a proof for 7",
+)
 @pytest.mark.parametrize(("change", "said"), CLAIMS)
 def test_recheck_detects_overstated_claim(
     change: Callable[[dict[str, Any]], None], said: str, certificate: Path
@@ -266,6 +274,7 @@ check small: 3 nodes
 """
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_inferred_clauses_are_saved_with_their_excluded_faults(tmp_path: Path) -> None:
     found = proved(FOUND, 3, search=True)
     assert found.proved, [part.unproved for part in found.parts]

@@ -72,6 +72,7 @@ def both_asleep() -> Trace:
     )
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_timed_charts_match_golden() -> None:
     assert_golden(GOLDEN / "chart_slept_100.txt", render_chart(slept()))
     assert_golden(GOLDEN / "chart_asleep_80.txt", render_chart(both_asleep(), 80))

@@ -79,6 +79,7 @@ def test_empty_choice_disables_step() -> None:
     ]
 
 
+@pytest.mark.exhaustive_cases("reliable", "reordering")
 @pytest.mark.parametrize("network", ["reliable", "reordering", "loss, duplication, reordering"])
 def test_engines_count_same_states_and_steps(network: str) -> None:
     counts = []

@@ -26,6 +26,11 @@ def shortest(text: str, name: str, checked: str, timed: str = "") -> int | None:
     return None if trace is None else len(trace)
 
 
+@pytest.mark.exhaustive_cases(
+    " and of_life == life--one_believes-restarts--14",
+    "if with_token >= newest:-:-writes_follow_tokens-quick--11",
+    "of_round == round-of_round >= 0-one_believes-quick-deadline 15 s-16",
+)
 @pytest.mark.parametrize(
     ("without", "instead", "name", "checked", "timed", "steps"),
     [
@@ -45,6 +50,7 @@ def test_each_lease_safeguard_is_needed(
     assert shortest(SPEC.replace(without, instead), name, checked, timed) == steps
 
 
+@pytest.mark.exhaustive_cases("deadline 15 s, drift 1 in 10-None", "deadline 15 s-None")
 @pytest.mark.parametrize(
     ("timed", "steps"),
     [

@@ -242,6 +242,7 @@ def test_search_with_a_time_limit_reuses_one_without_but_not_the_reverse(searche
     assert counts == [1, 3]
 
 
+@pytest.mark.exhaustive_cases("prove")
 @pytest.mark.parametrize("command", [("prove", "--sizes", "3"), ("generate", "--out", "package")], ids=lambda c: c[0])
 def test_later_command_does_not_repeat_the_search_of_check(searches, tmp_path, command):
     (tmp_path / "vote.elect").write_text(ELECTION)

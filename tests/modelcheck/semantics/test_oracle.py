@@ -32,6 +32,7 @@ def search(of: Model, reductions: frozenset[str], threads: int) -> Outcome:
         return running.run()
 
 
+@pytest.mark.exhaustive_cases("3 nodes, 4 terms-1", "3 nodes, 4 terms-2")
 @pytest.mark.parametrize("threads", [1, 2])
 @pytest.mark.parametrize("row", TABLE, ids=lambda row: f"{row[0]} nodes, {row[1]} terms")
 def test_state_counts_match_tlc(row: tuple[int, int, int, int, int, int, int], threads: int) -> None:
@@ -53,6 +54,7 @@ FORGET_VOTE = ("durable voted_for", "voted_for")
 HALF = ("safety one_leader_now", "define quorum(s: set of node): 2 * size(s) >= size(node)\n\nsafety one_leader_now")
 
 
+@pytest.mark.exhaustive_cases("4-2-change1-14-none", "4-2-change1-14-symmetry")
 @pytest.mark.parametrize("reductions", [frozenset(), frozenset({SYMMETRY}), ALL], ids=["none", "symmetry", "all"])
 @pytest.mark.parametrize(
     ("nodes", "terms", "change", "length"), [(3, 2, FORGET_VOTE, 9), (4, 2, FORGET_VOTE, 14), (4, 1, HALF, 8)]

@@ -45,6 +45,7 @@ def list_reachable_points(model: Model) -> set[int]:
     return {number for number, point in enumerate(model.protocol.points) if not point.unreachable}
 
 
+@pytest.mark.exhaustive_cases("members", "production_members")
 @pytest.mark.parametrize("path", sample_specs(SPECS), ids=lambda path: path.stem)
 def test_small_sample_covers_every_handler_and_branch(path: Path) -> None:
     """In the smallest model of a check; where members change, its rows take them together."""
@@ -62,6 +63,7 @@ def test_small_sample_covers_every_handler_and_branch(path: Path) -> None:
     assert all(one.states <= states for one in found)
 
 
+@pytest.mark.exhaustive_cases("raft")
 @pytest.mark.parametrize("name", ["raft", "lock_service", "ring"])
 def test_samples_match_reference_semantics(name: str) -> None:
     model = model_at(ROOT / f"spec/protocols/{name}.elect")

@@ -99,6 +99,7 @@ def test_search_gives_up_after_losses_without_progress(holding: Explorer) -> Non
     assert 0 < outcome.depth < 8
 
 
+@pytest.mark.exhaustive(reason="it tests a frozen feature, and not for a wrong verdict")
 def test_worker_loss_at_any_point_needs_no_restart(holding: Explorer) -> None:
     whole = Mortal("abc", lambda *_: ())
     run_search(holding, whole)

@@ -40,6 +40,7 @@ def test_nearly_every_condition_is_both_true_and_false(path):
     assert compared.largest_size == (7 if path == CLOCKS else 5)
 
 
+@pytest.mark.exhaustive_cases("bench/specs/ported", "spec/protocols")
 @pytest.mark.parametrize("directory", ["spec/protocols", "spec/broken", "bench/specs/ported"])
 def test_shipped_specs_agree_with_their_text(directory):
     assert all(compare_with_text(api.load(path)).states for path in sorted((ROOT / directory).glob("*.elect")))

@@ -38,6 +38,16 @@ def runs(protocol: Protocol, processes: Processes, of: World, seeds: range) -> I
     return (run(protocol, processes, of, seed, schedule_of(protocol, of, seed)) for seed in seeds)
 
 
+@pytest.mark.exhaustive_cases(
+    "etcd_raft",
+    "members",
+    "production",
+    "production_members",
+    "viewstamped",
+    "production_register",
+    "raft_log",
+    "redis_sentinel",
+)
 @pytest.mark.parametrize("path", [path for path in SHIPPED if path.stem != "priority"], ids=lambda path: path.stem)
 def test_correct_protocol_steps_conform_to_model(path: Path) -> None:
     """The simulator does not support `priority`, which has a `given` constant."""
@@ -64,6 +74,7 @@ BREAKS = {
 """Those of the broken specs that break soon in simulation; the others need what hardly ever happens in time."""
 
 
+@pytest.mark.exhaustive_cases("half_is_enough")
 @pytest.mark.parametrize("path", [path for path in BROKEN if path.stem in BREAKS], ids=lambda path: path.stem)
 def test_broken_protocol_yields_short_counterexample(path: Path) -> None:
     protocol = protocol_at(path)

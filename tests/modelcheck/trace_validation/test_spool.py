@@ -66,6 +66,7 @@ def test_storage_does_not_change_the_result():
     assert any(result["lost"] for result in results)
 
 
+@pytest.mark.exhaustive_cases("busy")
 @pytest.mark.parametrize("is_busy", [False, True], ids=["idle", "busy"])
 def test_memory_does_not_grow_with_the_traces(tmp_path, monkeypatch, is_busy):
     monkeypatch.setattr(spool, "CHUNK_ITEMS", 32)

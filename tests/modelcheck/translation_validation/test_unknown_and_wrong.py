@@ -283,6 +283,7 @@ def cut(text: str, chosen: random.Random) -> str:
     return "\n".join(lines)
 
 
+@pytest.mark.exhaustive_cases("raft")
 @pytest.mark.parametrize("spec", ["raft", "lock_service", "small"])
 def test_validator_does_not_crash_on_damaged_source(spec: str) -> None:
     """Whatever the text, the answer is what differs, or nothing."""

@@ -21,6 +21,7 @@ def provable(text: str) -> Protocol:
     )
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_shared_invariants_prove_mixed_cluster() -> None:
     old, new = provable(VOTES), provable(CHOICES)
     world = World(begun=parse_initializers(["choice = voted_for", "voted_for = choice"], old, new))
@@ -29,6 +30,7 @@ def test_shared_invariants_prove_mixed_cluster() -> None:
     assert prove(found.protocol, ProofOptions(sizes=(None,), search=False)).proved
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_mixed_cluster_with_vote_counters_is_proved() -> None:
     old, new = protocol(ONE_REQUEST), protocol(ONE_REQUEST.replace("protocol counted", "protocol renamed"))
     found = prove_upgrade(build_mixed_cluster(old, new, World(), UpgradeMode.FREELY))

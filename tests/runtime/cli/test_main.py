@@ -80,6 +80,7 @@ def run(*line: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(line, cwd=ROOT, capture_output=True, text=True, timeout=60, check=False)
 
 
+@pytest.mark.exhaustive_cases("command0-python -m oneleader.generated.raft")
 @pytest.mark.parametrize(
     ("command", "called"),
     [

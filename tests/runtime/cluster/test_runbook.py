@@ -273,6 +273,7 @@ BUSY_PROCEDURES = {
 }
 
 
+@pytest.mark.gate_cases("lost-disk", "members")
 @pytest.mark.parametrize("name", BUSY_PROCEDURES)
 def test_procedure_under_steady_inputs(name, tmp_path_factory, monkeypatch):
     def write_slowly(disk, changed):

@@ -138,6 +138,7 @@ def test_deployment_files_have_valid_example_values():
             assert list(settings.given["rank"].values()) == [1, 2, 3]
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_demo_runs_with_given_constants():
     result = run_cli("demo", "priority", "--given", "priority=1,3,1", "--plain", "--script", "wait")
     assert result.returncode == 0

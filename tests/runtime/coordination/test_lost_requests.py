@@ -55,6 +55,7 @@ class Believed:
             self.over.add(self.token)
 
 
+@pytest.mark.gate_cases("kubernetes-0", "kubernetes-1", "consul, deleting-2")
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("backend", BACKENDS)
 async def test_lock_stays_exclusive_and_tokens_increase_under_request_loss(backend: str, seed: int) -> None:

@@ -216,6 +216,7 @@ async def test_node_holds_named_lock_and_logs_no_password(
     assert "hunter2" not in caplog.text
 
 
+@pytest.mark.exhaustive_cases("asyncpg")
 @pytest.mark.parametrize("driver", ["psycopg", "psycopg2", "asyncpg"])
 def test_sqlalchemy_driver_is_ignored(driver: str) -> None:
     rest = "://me:secret@127.0.0.1:1/app?sslmode=require"

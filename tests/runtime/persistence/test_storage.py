@@ -396,6 +396,7 @@ def flipped(files: Files, every: int, dense_bytes: int = CLOSED_BYTES) -> Iterat
             yield {**files, name: content[:at] + bytes([content[at] ^ (1 << at % 8)]) + content[at + 1 :]}
 
 
+@pytest.mark.exhaustive_cases("1")
 @pytest.mark.parametrize("every", [23, 1])
 def test_corrupt_file_loads_latest_state_or_is_rejected(memory_folder: Path, stored: Path, every: int) -> None:
     """Never the older state: that is nowhere any more but in the journal, which is void."""

@@ -27,6 +27,7 @@ def load_spec(protocol):
     return load_processes(protocol, {module.name: module.text for module in generate_package(protocol)})
 
 
+@pytest.mark.exhaustive_cases("several at once from five members")
 @pytest.mark.parametrize(
     ("addition", "proved"),
     [

@@ -49,6 +49,7 @@ def test_fault_independent_failure_shrinks_to_empty_schedule() -> None:
     assert shrink_schedule(generate_faults(1, NAMES, 5.0), lambda _: True) == ()
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_a_failing_run_is_shrunk_to_a_few_faults(monkeypatch: pytest.MonkeyPatch) -> None:
     """A node that does not store its vote needs one restart at the right moment."""
     forget_the_vote(monkeypatch)

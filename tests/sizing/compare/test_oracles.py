@@ -51,6 +51,7 @@ def read_downtime(text):
     return float(number) * dict(DOWNTIME_UNITS).get(unit, 1)
 
 
+@pytest.mark.exhaustive_cases("0")
 @pytest.mark.parametrize("seed", [0, 1, *(pytest.param(seed, marks=pytest.mark.exhaustive) for seed in range(2, 8))])
 def test_availability_downtime_and_write_latency_agree_with_a_plain_simulation(seed):
     random = Random(seed)
@@ -99,6 +100,7 @@ def test_lapses_from_late_and_lost_messages_agree_with_a_plain_simulation(seed):
     assert lapses <= calculated <= 2.5 * lapses
 
 
+@pytest.mark.exhaustive(reason="it tests a frozen feature, and not for a wrong verdict")
 def test_timers_without_a_margin_are_replaced():
     """A pause of 200 ms, a heartbeat and a round trip leave 55 ms of this lease."""
     timers = {"election": "320 ms .. 500 ms"}
@@ -109,6 +111,7 @@ def test_timers_without_a_margin_are_replaced():
     assert advice.recommended.setting.start > 0.2 + advice.recommended.setting.heartbeat + SCHEDULING_MARGIN
 
 
+@pytest.mark.exhaustive(reason="it tests a frozen feature, and not for a wrong verdict")
 def test_no_timers_are_recommended_that_break_a_deadline():
     text = (ROOT / "spec/protocols/raft.elect").read_text(encoding="utf-8")
     text += "recovers soon with a quorum within 3 s: exists n in node: n.role == leader\n"
@@ -126,6 +129,7 @@ def test_given_timers_that_break_a_deadline_fail_the_comparison():
     assert (result.exit_status, result.comparison.timers.recommended) == (1, None)
 
 
+@pytest.mark.exhaustive_cases("full_disk-True")
 @pytest.mark.parametrize(
     ("name", "is_recipe"),
     [

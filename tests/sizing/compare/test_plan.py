@@ -41,6 +41,7 @@ def _few_states(monkeypatch):
     monkeypatch.setattr(budgets, "MIN_COMPARISON_STATES", 5)
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.usefixtures("_few_states")
 def test_every_size_has_a_cheap_answer_before_any_long_work(monkeypatch):
     monkeypatch.setattr(Prover, "search", lambda *_, **__: None)
@@ -73,6 +74,7 @@ def test_summary_starts_no_search_that_an_earlier_proof_answers(monkeypatch):
     assert (result.exit_status, size["proof"]["status"], size["evidence"]) == (0, "proved", "proved")
 
 
+@pytest.mark.exhaustive_cases("False-2")
 @pytest.mark.parametrize("jobs", [1, 2])
 @pytest.mark.parametrize("listens", [True, False])
 def test_safety_violation_ends_the_comparison(listens, jobs):
@@ -89,6 +91,7 @@ def test_small_model_is_searched_once_and_never_sampled(monkeypatch):
     assert "preliminary table" not in names
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.usefixtures("_few_states")
 @pytest.mark.parametrize(
     ("states", "checked_states", "evaluations"),

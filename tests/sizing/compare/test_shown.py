@@ -167,6 +167,7 @@ def test_percentages_counts_and_partitions_are_formatted() -> None:
     assert partition(RAFT, tolerance(RAFT, 3, 1, 1).partitions[0]) == "[2] | 1"
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 @pytest.mark.parametrize(("case", "form"), [("bare", "svg"), ("endless", "png")])
 def test_figure_renders_as_svg_and_png(case: str, form: str) -> None:
     """Also where much is missing."""
@@ -179,6 +180,7 @@ def test_figure_renders_as_svg_and_png(case: str, form: str) -> None:
         assert drawn.startswith(b"\x89PNG")
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_figure_is_deterministic() -> None:
     from oneleader.sizing.compare.plot import render_figure
 

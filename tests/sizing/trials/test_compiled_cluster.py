@@ -55,6 +55,16 @@ def get_outcome(measure: Callable[[Processes], object], processes: Processes) ->
         return str(error)
 
 
+@pytest.mark.gate_cases(
+    "production-rough-3",
+    "production-calm-3",
+    "production-seen-5",
+    "production-zones-5",
+    "raft-rough-3",
+    "production_members-seen-5",
+    "lock_service-calm-3",
+    "viewstamped-rough-3",
+)
 @pytest.mark.parametrize(("world_name", "nodes"), [("rough", 3), ("calm", 3), ("seen", 5), ("zones", 5)])
 @pytest.mark.parametrize("spec", SPECS)
 def test_compiled_trials_equal_those_of_replicas(spec: str, world_name: str, nodes: int) -> None:

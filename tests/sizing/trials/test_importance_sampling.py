@@ -54,6 +54,7 @@ def test_spurious_election_rate_under_loss_matches_formula(
     assert found == pytest.approx(wanted, rel=4 * deviation)
 
 
+@pytest.mark.exhaustive_cases("world1", "world2")
 @pytest.mark.parametrize(
     "world",
     [

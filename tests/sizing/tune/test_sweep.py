@@ -154,6 +154,7 @@ def test_sweep_is_independent_of_job_count() -> None:
     assert len({one.elections for one in alone}) == 4
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_sweep_samples_promising_settings_more(monkeypatch: pytest.MonkeyPatch) -> None:
     """Of three settings one is much too short for the pauses, and one is needlessly long."""
     for name, fewer in {"FAILOVERS": 60, "WINDOWS": 240, "ELSEWHERE_FAILOVERS": 20, "ELSEWHERE_WINDOWS": 20}.items():

@@ -58,6 +58,7 @@ def test_goal_error_has_location_within_expression() -> None:
     assert "term" in problem.help
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_causes_task_finds_minimal_fault_set() -> None:
     found = answer("causes", "vote_forgotten", "one_leader_per_token")
     assert isinstance(found, SearchResult)

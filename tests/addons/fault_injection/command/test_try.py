@@ -39,6 +39,7 @@ def start_command(*arguments: str, folder: Path, server: str = "kubernetes") -> 
     )
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_try_passes_correct_elector(tmp_path: Path) -> None:
     command = start_command(
         "--schedule", "busy", "--json", "--", sys.executable, str(ELECTORS / "right.py"), folder=tmp_path

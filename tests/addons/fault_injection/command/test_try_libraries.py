@@ -44,6 +44,7 @@ def test_own_lock_client_passes_all_scenarios(server: Server, lock: str) -> None
     assert clean(found), [one["schedule"] for one in found if not clean([one])]
 
 
+@pytest.mark.exhaustive(reason="it tests a frozen feature, and not for a wrong verdict")
 def test_own_kubernetes_client_passes_all_scenarios_and_counterexample() -> None:
     found = run_try("kubernetes", [], [sys.executable, str(ELECTORS / "right.py")])
     assert len(found) == 13

@@ -22,6 +22,7 @@ from tests.modelcheck.liveness.specs import RAFT, model
 pytestmark = [pytest.mark.slow, needs_compiler]
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.parametrize("name", ["a_leader_emerges", "there_is_a_leader"])
 @pytest.mark.parametrize("harm", ["none", "torn", "changed"])
 def test_each_resume_makes_progress(name: str, harm: str, tmp_path: Path) -> None:

@@ -66,6 +66,7 @@ def test_verdict_names_the_states_that_its_timing_leaves_out(check, claim):
     assert ["`free`" in json.dumps(json.loads(result.stdout)) for result in (strict, free)] == [False, True]
 
 
+@pytest.mark.exhaustive_cases(", free retry-True")
 @pytest.mark.parametrize(("more", "is_named"), [("", False), (", free retry", True)])
 def test_report_names_the_states_that_a_deadline_leaves_out(more, is_named, tmp_path):
     spec, report = tmp_path / "added.elect", tmp_path / "added.html"

@@ -244,6 +244,7 @@ def test_cluster_only_keeps_a_leader_that_only_an_input_replaces(native: bool) -
     assert (result.answer, result.needs) == (Answer.KEEPS, ())
 
 
+@pytest.mark.exhaustive_cases("rolling")
 @pytest.mark.parametrize("options", [(), ("--stop",)], ids=["rolling", "stop"])
 def test_upgrade_names_the_input_as_the_specs_do(options: tuple[str, ...], tmp_path: Path) -> None:
     old, new = tmp_path / "old.elect", tmp_path / "new.elect"

@@ -151,6 +151,7 @@ def test_survivors_follow_membership_changes(native: bool) -> None:
     assert recovered(model(fixed, "3 nodes"), "two_finish", native=native).holds
 
 
+@pytest.mark.exhaustive_cases("all-None-False", "most-1000-False")
 @engines
 @pytest.mark.parametrize(("name", "latest"), [("most", 1000), ("all", None)])
 def test_latency_is_measured_with_survivors_only(native: bool, name: str, latest: int | None) -> None:

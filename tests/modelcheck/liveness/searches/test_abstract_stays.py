@@ -60,6 +60,7 @@ EDITS = {
 }
 
 
+@pytest.mark.exhaustive_cases("leader_grants", "needs_every_ack", "follower_yields")
 @pytest.mark.parametrize("name", EDITS)
 def test_abstraction_accepts_only_correct_edit_of_production(name):
     text = api.load("production").source.text

@@ -75,6 +75,7 @@ def how_late(text: str, name: str, *, native: bool = True) -> BoundedResponseRes
     return check_bounded_response(of, claim_of(of, name), Limits(), native=native)
 
 
+@pytest.mark.exhaustive_cases("somebody-changes1-5-False", "somebody-changes2-6-False", "who_is_left-changes3-15-False")
 @engines
 @pytest.mark.parametrize(
     ("name", "changes", "seconds"),
@@ -108,6 +109,7 @@ def test_unreachable_goal_has_no_latency_bound(native: bool) -> None:
     assert how_late(FORGOTTEN, "somebody", native=native).latest == 4000
 
 
+@pytest.mark.exhaustive_cases("False")
 @engines
 def test_idle_run_has_no_latency_bound(native: bool) -> None:
     silent = edit_spec(LOCK, ("    broadcast ask()\n    reset retry\n", "    broadcast ask()\n"))
@@ -201,6 +203,7 @@ def test_deadline_is_rejected_without_bounded_message_delay(changes: tuple[tuple
     run_check(protocol, protocol.checks[0], Options(only=frozenset({"failure"})))
 
 
+@pytest.mark.exhaustive_cases("False")
 @engines
 def test_weakly_fair_action_runs_within_one_tick(native: bool) -> None:
     eager = (
@@ -215,6 +218,7 @@ def test_weakly_fair_action_runs_within_one_tick(native: bool) -> None:
     assert how_late(promised, "somebody", native=native).latest == 1000 * (1 + 1 + 1)
 
 
+@pytest.mark.exhaustive_cases("False")
 @engines
 def test_without_clause_excludes_faults(native: bool) -> None:
     paused = edit_spec(
@@ -228,6 +232,7 @@ def test_without_clause_excludes_faults(native: bool) -> None:
     assert [fault.kind.value for fault in one.model.faults] == ["crash"]
 
 
+@pytest.mark.exhaustive_cases("False")
 @engines
 def test_recovers_without_deadline_works_on_timed_specs(native: bool) -> None:
     for text, holds in ((LOCK, True), (FORGOTTEN, False)):

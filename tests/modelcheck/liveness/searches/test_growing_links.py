@@ -233,6 +233,9 @@ def test_full_link_that_is_emptied_is_ignored(native, faults):
     assert check(text, "2 nodes, channel <= 1", native, fairness, faults) is Reason.FAIR_RUNS_REACH_GOAL
 
 
+@pytest.mark.exhaustive_cases(
+    "forever-False-Reason.BOUND_BEFORE_GOAL", "may reach the goal-False-Reason.BOUND_BEFORE_GOAL"
+)
 @pytest.mark.parametrize(
     ("native", "expected"), [(True, Reason.FAIR_COUNTEREXAMPLE), (False, Reason.BOUND_BEFORE_GOAL)]
 )

@@ -120,6 +120,7 @@ def test_raft_recovers_with_a_quorum(nodes: int, gone: int) -> None:
     assert found.holds and found.max_down == gone
 
 
+@pytest.mark.exhaustive_cases("5")
 @needs_compiler
 @pytest.mark.parametrize("nodes", [3, 4, 5])
 def test_unanimous_voting_does_not_recover_with_a_quorum(nodes: int) -> None:

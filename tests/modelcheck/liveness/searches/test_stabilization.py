@@ -30,6 +30,9 @@ STABLE = f"{BEATS}stays a_leader: leads\nstays notes: noted\n".replace("2 s .. 4
 HASTY = edit_spec(STABLE, ("3 s .. 5 s", "2 s .. 4 s"))
 
 
+@pytest.mark.exhaustive_cases(
+    "text0-a_leader-Reason.STABILIZES", "text2-notes-Reason.FLAPS", "text3-notes-Reason.STABILIZES"
+)
 @pytest.mark.parametrize(
     ("text", "claim", "expected"),
     [

@@ -209,6 +209,7 @@ def test_verdict_names_the_checked_size() -> None:
     ]
 
 
+@pytest.mark.exhaustive_cases("False")
 @engines
 def test_bound_reached_before_steady_state_is_reported(native: bool) -> None:
     text = (

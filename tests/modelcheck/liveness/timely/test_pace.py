@@ -89,6 +89,7 @@ def test_constants_are_those_of_the_runtime():
     assert node_failovers.STAGGER_FRACTION == fast_failover.STAGGER_FRACTION
 
 
+@pytest.mark.exhaustive_cases("1", "4", "5")
 @pytest.mark.parametrize("seed", range(6))
 def test_failover_agrees_with_that_of_generated_nodes(seed):
     random, protocol, nodes = Random(seed), api.load("production"), (3, 5)[seed % 2]

@@ -209,6 +209,7 @@ def run(cache: Path, *arguments: str, zig: bool = False, **changes: str) -> subp
     return done
 
 
+@pytest.mark.exhaustive(reason="the gate has a smaller test of the same behavior")
 def test_missing_compiler_falls_back_to_python_engine(tmp_path: Path) -> None:
     done = run(tmp_path / "cache", "--json", PATH=str(tmp_path))
     assert done.stderr.startswith("oneleader: using the slower Python engine: no C compiler was found. ")
@@ -221,6 +222,7 @@ def test_missing_compiler_falls_back_to_python_engine(tmp_path: Path) -> None:
         assert (native["answer"], native["search"]["depth"]) == (found["answer"], found["search"]["depth"])
 
 
+@pytest.mark.exhaustive(reason="the gate has a smaller test of the same behavior")
 def test_python_fallback_finds_equally_short_trace(tmp_path: Path) -> None:
     broken = tmp_path / "broken.elect"
     text = ORACLE.read_text(encoding="utf-8")
@@ -299,6 +301,7 @@ def test_next_compiler_is_tried_after_failure(tmp_path: Path, monkeypatch) -> No
     assert load_library(build_library(SMALL_LIBRARY)).answer() == 42
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @needs_compiler
 def test_unwritable_cache_falls_back_to_temp_directory(tmp_path: Path) -> None:
     occupied = tmp_path / "occupied"

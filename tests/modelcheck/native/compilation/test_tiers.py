@@ -209,6 +209,7 @@ def test_partial_order_reduction_uses_the_standard_engine():
     assert plan_tiers(reduced)[0].engine == plain.engine_unit
 
 
+@pytest.mark.exhaustive_cases("cc")
 @pytest.mark.usefixtures("first_compiler")
 def test_switch_during_a_reduced_search_keeps_the_outcome():
     emitted = unique(emit(oracle(3, 4), Reductions(partial_order=True)), "reduced")

@@ -24,6 +24,18 @@ def explore_case(name):
     return explore_reachable(CASES[name], LIMIT)
 
 
+@pytest.mark.gate_cases(
+    "voting",
+    "voting, two terms",
+    "maps",
+    "conditions",
+    "ring",
+    "lock",
+    "failing",
+    "ordered link",
+    "negative numbers",
+    "sets in flight, in several words",
+)
 @pytest.mark.parametrize("name", CASES)
 def test_native_states_and_steps_match_reference(name: str) -> None:
     model = CASES[name]
@@ -47,6 +59,7 @@ def test_native_states_and_steps_match_reference(name: str) -> None:
             assert {native.decode(words) for words in search.states()} == set(graph.successors)
 
 
+@pytest.mark.exhaustive_cases("maps of three", "voting over bags, with crashes")
 @pytest.mark.parametrize("name", CASES)
 def test_canonical_form_is_unique_per_orbit(name: str) -> None:
     model = CASES[name]
@@ -60,6 +73,7 @@ def test_canonical_form_is_unique_per_orbit(name: str) -> None:
         assert {native.canonicalise(other) for other in orbit} == {canonical}
 
 
+@pytest.mark.exhaustive_cases("maps of three")
 @pytest.mark.parametrize("name", CASES)
 def test_orbit_counts_match_for_any_thread_count(name: str) -> None:
     model = CASES[name]
@@ -82,6 +96,7 @@ def test_orbit_counts_match_for_any_thread_count(name: str) -> None:
     )
 
 
+@pytest.mark.exhaustive_cases("maps of three")
 @pytest.mark.parametrize("name", CASES)
 def test_bounds_and_runtime_errors_match_reference(name: str) -> None:
     """What stops a step is found where the reference finds it, and at the same depth."""
@@ -108,6 +123,7 @@ def test_bounds_and_runtime_errors_match_reference(name: str) -> None:
         assert outcome.reached == beyond
 
 
+@pytest.mark.exhaustive_cases("False-maps of three", "True-maps of three")
 @pytest.mark.parametrize("name", CASES)
 @pytest.mark.parametrize("symmetry", [False, True])
 def test_reductions_change_no_verdict(name: str, symmetry: bool) -> None:

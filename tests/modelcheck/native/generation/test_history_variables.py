@@ -33,6 +33,7 @@ def run(model: Model, reductions: Reductions, threads: int) -> Outcome:
         return search.run()
 
 
+@pytest.mark.exhaustive_cases("looks, loss, duplication")
 @pytest.mark.parametrize("name", CASES)
 def test_native_trace_lengths_match_python_engine(name: str) -> None:
     model = model_of(name)

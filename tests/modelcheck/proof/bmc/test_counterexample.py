@@ -93,6 +93,7 @@ def test_rendering_marks_start_as_possibly_unreachable(of_raft: list[Counterexam
         assert render_itf(one.trace)
 
 
+@pytest.mark.exhaustive_cases("prevote-None", "raft-duplication", "raft-loss, reordering", "raft-reliable")
 @pytest.mark.parametrize(
     ("name", "network"),
     [

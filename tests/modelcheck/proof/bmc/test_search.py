@@ -50,12 +50,24 @@ def shipped(name: str) -> Protocol:
 # What is known --------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.exhaustive_cases(
+    "client_go_releases",
+    "hosted_lock_does_not_wait",
+    "lock_without_fence",
+    "prevotes_counted",
+    "sentinel_mixes_epochs",
+    "session_trusted_too_long",
+    "term_set_back",
+    "zookeeper_elected_leads",
+    "new_leader_reads_early",
+    "stale_candidate_wins",
+)
 @pytest.mark.parametrize("name", [name for name in names() if name not in DEEP | LONGEST])
 def test_finds_the_shortest_violation_of_a_broken_spec(name: str) -> None:
     assert_finds_shortest_violation(name)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.exhaustive(reason="the gate has a smaller test of the same behavior")
 @pytest.mark.parametrize("name", sorted(LONGEST))
 def test_finds_the_shortest_violation_of_a_long_broken_spec(name: str) -> None:
     assert_finds_shortest_violation(name)
@@ -72,6 +84,7 @@ def assert_finds_shortest_violation(name: str) -> None:
     assert is_behaviour(outcome.trace)
 
 
+@pytest.mark.gate_cases("bully_paused")
 @pytest.mark.parametrize("name", sorted(DEEP))
 def test_finds_nothing_sooner_than_the_shortest_violation(name: str) -> None:
     assert promised(name).length > 12
@@ -79,6 +92,7 @@ def test_finds_nothing_sooner_than_the_shortest_violation(name: str) -> None:
     assert (outcome.ended, outcome.steps) == (BmcStatus.CLEAN, 12)
 
 
+@pytest.mark.gate_cases("kazoo_election", "lock_without_fence", "ring_closes", "vote_forgotten", "wiped_disk")
 @pytest.mark.parametrize("name", names())
 def test_finds_no_violation_in_fixed_spec(name: str) -> None:
     protocol, _ = check(Source(f"{name}.elect", fixed_text(name)))
@@ -161,12 +175,14 @@ def compare_violations(protocol: Protocol, max_depth: int = 5, max_states: int =
         assert outcome.trace is None or is_behaviour(outcome.trace)
 
 
+@pytest.mark.exhaustive_cases("0", "1")
 @pytest.mark.parametrize("block", range(3))
 def test_violation_length_matches_reference_on_random_specs(block: int) -> None:
     for seed in range(8 * block, 8 * block + 8):
         agree(seed)
 
 
+@pytest.mark.exhaustive(reason="the gate has a smaller test of the same behavior")
 @pytest.mark.parametrize("block", range(10))
 def test_violation_length_matches_reference_on_many_specs(block: int) -> None:
     for seed in range(1000 + 40 * block, 1040 + 40 * block):

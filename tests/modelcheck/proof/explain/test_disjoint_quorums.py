@@ -35,6 +35,7 @@ def prove(alternative, size):
     return api.prove(api.parse(TEXT.format(alternative)), sizes=[size], search=False, query_seconds=0.5, jobs=1)
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 @pytest.mark.parametrize(
     ("alternative", "answer"), [("size(s) >= 3", "violated"), (OTHER_ZONES, "unknown")], ids=["shared", "own"]
 )
@@ -45,5 +46,6 @@ def test_disjoint_quorums_are_named_instead_of_asking_for_clauses(alternative, a
     assert "--clauses" not in result.to_text()
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_other_sizes_are_not_blamed():
     assert "intersect" not in prove(OTHER_ZONES, 3).to_json()["reason"]

@@ -55,6 +55,7 @@ def check_clause(body, spec=SPEC, run=DEFAULT_RUN):
     return suggestions.check_clauses(proof, (ClauseDeclaration("clause", "", parse_clause(body)),), run)
 
 
+@pytest.mark.exhaustive_cases("loss, duplication, reordering")
 @pytest.mark.parametrize("network", ["loss, duplication, reordering", "loss"])
 def test_suggestion_completes_the_proof(network):
     text = f"{STAGES}network: {network}\n"
@@ -64,6 +65,7 @@ def test_suggestion_completes_the_proof(network):
     assert prove(text + clause).answer == "proved"
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_suggestion_names_the_faults_that_its_check_excluded():
     text = STAGES.replace("in_order:", "in_order without restart:") + "faults: restart\n"
     (clause,) = suggest(text)
@@ -71,6 +73,7 @@ def test_suggestion_names_the_faults_that_its_check_excluded():
     assert prove(text + clause).answer == "proved"
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_clauses_that_hold_only_in_the_samples_are_replaced(monkeypatch):
     monkeypatch.setattr(frame_clauses, "sample_long_walks", lambda model, _: [take_initial_step(model).state])
     monkeypatch.setattr(suggestions, "_iter_sources", lambda _: [frame_clauses.FrameClauses])
@@ -105,11 +108,13 @@ def test_smaller_bounds_are_reported_if_no_check_finishes(monkeypatch):
     assert not suggestion.covers_all_checks
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_obligation_that_fails_at_every_size_is_listed_once():
     result = api.prove(api.parse(STAGES), sizes=[2, 3, 4], search=False)
     assert " ".join(" ".join(result.summarize()).split()).count("action three") == 1
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 @pytest.mark.parametrize(
     ("spec", "name"),
     [
@@ -130,6 +135,7 @@ def test_clause_that_is_false_at_the_largest_requested_size_is_refuted():
     assert suggestions.check_clauses(proof, (clause,), DEFAULT_RUN).violated == ("clause",)
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_counted_majority_gets_advice_to_use_a_quorum():
     counted = STAGES.replace("if second:", "if second and 2 * size({self}) <= size(node):")
     assert "`quorum(voters)`" in prove(counted).to_text()

@@ -72,6 +72,7 @@ BROKEN = {
 }
 
 
+@pytest.mark.exhaustive_cases("gossip", "members")
 @pytest.mark.parametrize("name", SPECS)
 def test_election_is_proved_for_any_number_of_nodes(name):
     proof = prove(api.parse(SPECS[name]), PATIENT)
@@ -79,6 +80,7 @@ def test_election_is_proved_for_any_number_of_nodes(name):
     assert proof.uses_membership_theorem
 
 
+@pytest.mark.gate_cases("change without a quorum", "counts rejections", "starts as a candidate")
 @pytest.mark.parametrize("fault", BROKEN)
 def test_theorem_does_not_apply_to_broken_election(fault):
     name, old, new, requirements = BROKEN[fault]
@@ -164,12 +166,14 @@ def test_certificate_is_confirmed_only_with_the_theorem(tmp_path):
     assert api.recheck(tmp_path / "proof", query_seconds=1).exit_status == 1
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_search_proves_the_properties_that_the_theorem_leaves_open():
     proof = prove(api.parse(MEMBERS.partition("# True if this")[0]), replace(PATIENT, sizes=(3,)))
     assert proof.proved
     assert proof.uses_membership_theorem
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_one_leader_per_term_is_reported_although_other_properties_stay_open():
     proof = prove(api.load("production_members"), replace(PATIENT, search_seconds=0.01))
     assert not proof.proved
@@ -193,6 +197,7 @@ def test_proof_from_the_theorem_is_not_claimed_for_a_weaker_network(is_weaker, m
     assert (proof.reduced is None) is is_weaker
 
 
+@pytest.mark.exhaustive(reason="the gate has a smaller test of the same behavior")
 @pytest.mark.parametrize(("old", "is_safe"), [("m > n", True), ("m > n and exists k in node: k > m", False)])
 def test_one_fixed_change_is_proved_unless_it_adds_two_nodes(old, is_safe):
     # With three or four nodes, this spec is safe even if it adds two.

@@ -25,6 +25,7 @@ def proof_of(spec: str, clauses: str, *sizes: int | None) -> Proof:
     return prove(protocol, ProofOptions(sizes, search=False, seconds=60.0))
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_agreement_is_proved_for_any_size() -> None:
     assert proof_of(SPEC, CLAUSES, 4, None).proved
 

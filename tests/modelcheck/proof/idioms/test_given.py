@@ -61,6 +61,7 @@ def test_statement_lists_properties_for_rejected_sizes() -> None:
     assert "one_leader_per_token" in " ".join(describe_proof_claims(proof_of(RANKED, 5, None)))
 
 
+@pytest.mark.exhaustive_cases("None")
 @pytest.mark.parametrize("size", [3, None])
 def test_given_witness_role_is_proved_never_to_lead(size: int | None) -> None:
     """With a control: who may not lead does where nothing keeps it from that."""
@@ -82,6 +83,7 @@ def test_bmc_rejects_given_constants() -> None:
         search(Setting(protocol, (2,), protocol.network, protocol.faults), Limits(2))
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_ring_with_arbitrary_ids_is_proved_for_any_size() -> None:
     text = (Path("bench/specs/ported") / "ring_ids.elect").read_text(encoding="utf-8")
     proof = prove(api.parse(text), ProofOptions((3, None)))
@@ -103,6 +105,7 @@ check small: 3 nodes
 """
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_invariant_over_given_constants_is_inferred() -> None:
     proof = prove(api.parse(PRIORITIES), ProofOptions((3, 4)))
     assert_invariant_refuted(api.parse(PRIORITIES.replace("distinct ", "")), proof)

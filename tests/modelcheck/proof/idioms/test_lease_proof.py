@@ -34,6 +34,7 @@ def proved(text: str, *sizes: int | None) -> tuple[Proof, Proof]:
     return first, beside
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_lease_is_proved_for_any_number_of_clients() -> None:
     tokens, belief = proved(SPEC, 2, None)
     assert tokens.is_part_proved, tokens.unproved
@@ -70,6 +71,7 @@ def test_a_deadline_that_is_too_long_for_the_drift_is_not_proved() -> None:
     assert broken & {"the_lease_is_no_older_than_the_deadline", "the_lease_is_no_older_than_the_request"}
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_long_deadline_is_proved_without_clock_drift() -> None:
     _, belief = proved(
         SPEC.replace(*TOO_LONG).replace("restart of client, pause of client, drift", "pause of client"), 2
@@ -87,6 +89,12 @@ DEPENDENT_GOALS = {
 """For each clause, a handler and a goal that need it. Z3 would spend minutes on the other false goals."""
 
 
+@pytest.mark.exhaustive_cases(
+    "a_release_is_of_an_older_grant",
+    "older_requests_come_before_the_answer",
+    "older_requests_come_first",
+    "the_lease_is_no_older_than_the_request",
+)
 @pytest.mark.parametrize("left_out", DEPENDENT_GOALS)
 def test_each_clause_is_needed(left_out: str) -> None:
     protocol, _ = check(Source("lease.elect", SPEC))
@@ -102,6 +110,7 @@ def test_each_clause_is_needed(left_out: str) -> None:
     assert is_any_refuted(list_scripts(left_out))
 
 
+@pytest.mark.exhaustive(reason="it tests a frozen feature, and not for a wrong verdict")
 @needs_compiler
 @pytest.mark.usefixtures("quickly_compiled")
 def test_bmc_and_explicit_search_find_equally_long_violation() -> None:

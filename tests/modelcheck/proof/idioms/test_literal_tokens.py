@@ -29,6 +29,9 @@ CHANGES = {
 }
 
 
+@pytest.mark.exhaustive_cases(
+    "a promise that is forgotten", "a second promise", "another token than the one that is spoken of", "no quorum"
+)
 @pytest.mark.parametrize("change", CHANGES)
 def test_mutated_election_is_not_proved(change: str) -> None:
     old, new = CHANGES[change]
@@ -43,6 +46,7 @@ def test_mutated_election_is_not_proved(change: str) -> None:
 QUORUM = "quorum({a in acceptor if a.promised == n})"
 
 
+@pytest.mark.exhaustive_cases("a_quorum_is_behind_it", "counted_was_sent", "who_led_leads")
 @pytest.mark.parametrize("clause", INVARIANT)
 def test_no_clause_can_be_left_out(clause: str) -> None:
     fewer = {name: said for name, said in INVARIANT.items() if name != clause}

@@ -55,6 +55,7 @@ def test_vote_that_depends_on_the_members_is_no_appointment():
     assert not any("was sent a vote" in lemma.role for lemma in iter_quorum_lemmas(load(ONE_REPLY)[0], ()))
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_first_invariant_for_a_majority_of_founders_holds_for_any_size():
     """With three processes, one vote would make a majority, and the invariant would rely on that."""
     lines = []

@@ -98,11 +98,13 @@ def test_quorum_clause_is_assumed_once_in_its_own_proof():
     assert problem.text(step, uses, ["reached"]).count("(led some/1 some/2)") == 1
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.parametrize("name", BROKEN)
 def test_election_is_proved_without_hints(name):
     assert prove_correct(name).proved
 
 
+@pytest.mark.gate_cases("failover_monitor")
 @pytest.mark.parametrize("name", BROKEN)
 def test_broken_election_is_not_proved(name):
     broken, proof = load(name, BROKEN[name]), prove_correct(name)

@@ -132,7 +132,7 @@ def test_lease_for_each_client_is_proved_without_hints():
     assert prove_with_first_search(protocol, 2).proved
 
 
-@pytest.mark.exhaustive
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_session_queue_is_proved_without_its_stored_invariant():
     text = api.load("session_queue").source.text.replace("protocol session_queue", "protocol queue")
     for message in ("ping(", "place(", "your_turn("):  # The stored clauses then do not fit.
@@ -146,6 +146,7 @@ def test_wait_after_a_start_is_paired_with_a_lease_that_it_outlasts(seconds, is_
     assert (("startup", "deadline") in list_pairs(protocol, FaultKind.PAUSE)) is is_paired
 
 
+@pytest.mark.exhaustive_cases("12-True")
 @pytest.mark.parametrize(("seconds", "is_safe"), [(12, True), (6, False)])
 def test_server_with_a_startup_timer_is_proved_if_it_waits_long_enough(seconds, is_safe):
     protocol = load("lock_server", *STARTUP_TIMER, ("startup: 12 s", f"startup: {seconds} s"))
@@ -217,6 +218,7 @@ def test_terms_are_not_compared_with_round_numbers():
     assert {"term", "context"} not in compared
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_templates_are_not_offered_once_the_invariant_proves_some_size():
     (three,) = (proof := prove(load("quorum_lease"), replace(PATIENT, sizes=(3,)))).sizes
     timed_out = SizeProof(None, "any number of nodes", (), "not finished")
@@ -224,6 +226,7 @@ def test_templates_are_not_offered_once_the_invariant_proves_some_size():
     assert not any(describe_lease_templates(replace(proof, sizes=(three, timed_out), was_out_of_time=True)))
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_bug_that_needs_a_second_round_explains_a_failed_proof(monkeypatch):
     monkeypatch.setattr(induction, "plan_searches", lambda *_: [])
     protocol = load("read_lease", (" and r == round", ""))
@@ -236,11 +239,13 @@ def test_lease_gets_no_slow_search():
     assert [search.kind for search in plan_searches(protocol, resolve_assumptions(protocol))] == [SearchKind.FRAMES]
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.parametrize("name", BROKEN)
 def test_shape_is_proved_without_hints(name):
     assert prove_correct(name).proved
 
 
+@pytest.mark.gate_cases("delayed_lease")
 @pytest.mark.parametrize("name", BROKEN)
 def test_broken_shape_is_not_proved(name):
     broken, proof = load(name, BROKEN[name]), prove_correct(name)
@@ -250,23 +255,27 @@ def test_broken_shape_is_not_proved(name):
         assert_rewriting_refuted(broken, 3)
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_inferred_lease_invariant_proves_the_spec_without_a_search():
     protocol = load("quorum_lease")
     clauses = format_clauses(prove(protocol, replace(PATIENT, sizes=(3,))).inferred)
     assert prove(api.parse(protocol.source.text + clauses), replace(PATIENT, sizes=(3,), search=False)).proved
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_lease_without_a_delay_is_proved_on_the_weakest_network():
     proof = prove(load("paxos_lease", ("faults:", "network: loss\nfaults:")), PATIENT)
     assert proof.proved
     assert proof.network == WEAKEST_NETWORK
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_lease_that_does_not_rely_on_its_delay_is_proved_for_any_size():
     protocol = load("quorum_lease", ("drift 1 in 100", "drift 1 in 100, delay 100 ms"), (", duplication", ""))
     assert prove(protocol, replace(PATIENT, sizes=(None,))).proved
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_search_stops_at_once_if_a_lease_relies_on_a_delay_that_a_crash_suspends():
     protocol = load("delayed_lease", ("restart of client", "crash of client"))
     lines = []
@@ -274,6 +283,7 @@ def test_search_stops_at_once_if_a_lease_relies_on_a_delay_that_a_crash_suspends
     assert any(line.endswith("one_holder does not hold there") for line in lines)
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_lease_that_relies_on_the_order_of_messages_gets_one_search_and_one_size():
     protocol = api.load(ROOT / "bench/specs/ported/phxpaxos_master.elect")
     lines = []
@@ -284,6 +294,7 @@ def test_lease_that_relies_on_the_order_of_messages_gets_one_search_and_one_size
     assert len(proof.search_limits) == 1
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_lease_that_counts_its_grants_is_proved():
     protocol = load(
         "quorum_lease",
@@ -297,6 +308,7 @@ def test_lease_that_counts_its_grants_is_proved():
     assert prove(protocol, PATIENT).proved
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_solver_is_told_why_a_timer_may_count_from_another():
     protocol = load("quorum_lease")
     settings = make_search_settings(protocol, resolve_assumptions(protocol))
@@ -307,6 +319,7 @@ def test_solver_is_told_why_a_timer_may_count_from_another():
     assert (step, "clock_of_node_deadline") in needs
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_properties_without_pauses_are_proved_on_the_network_of_the_others():
     edits = ("faults: restart", "network: loss\nfaults: restart, pause"), ("one_owner:", "one_owner without pause:")
     proof = prove(load("paxos_lease", *edits), PATIENT)
@@ -356,6 +369,7 @@ def test_lease_without_a_grantor_gets_no_templates():
     assert not format_lease_templates(proof)
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_filled_templates_are_invariants():
     protocol = fill_templates(load("quorum_lease"))
     assert prove(protocol, replace(PATIENT, sizes=(3,))).proved

@@ -153,6 +153,11 @@ def test_own_vote_is_added_with_the_same_value():
     assert_same_for_every_set(text, restated)
 
 
+@pytest.mark.exhaustive_cases(
+    "2 * size(s) > size({})-node - {self}",
+    "2 * size(s) > size({})-peers()",
+    "2 * size(s) > size({})-{n in node if self != n}",
+)
 @pytest.mark.parametrize("peers", ["node - {self}", "{n in node if self != n}", "peers()"])
 @pytest.mark.parametrize("template", ["2 * size(s) > size({})", "2 * size(s) < size({})", "2 * size(s) > size({}) + 1"])
 def test_count_of_peers_is_restated_with_the_same_value(peers, template):
@@ -206,6 +211,7 @@ OWN_VOTE = {
 }
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.parametrize("spelling", OWN_VOTE)
 def test_election_that_adds_its_own_vote_is_proved(spelling):
     old, new, test = OWN_VOTE[spelling]
@@ -222,6 +228,7 @@ safety below: left < size(node)
 """
 
 
+@pytest.mark.exhaustive_cases(" if left > 0--False", "(node) - 1-(node) - 2-False")
 @pytest.mark.parametrize(
     ("old", "new", "is_safe"),
     [("", "", True), (" if left > 0", "", False), ("(node) - 1", "(node) - 2", False), ("(node) - 1", "(node)", False)],
@@ -311,6 +318,7 @@ def test_search_sees_the_tests_inside_a_conditional_definition():
     assert {"role == candidate", "t == term"} <= tested
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.parametrize(
     ("majority", "increment"),
     [("2 * size(votes) > size(node)", "1"), ("size(node) - size(votes) < size(votes)", "skip")],
@@ -323,6 +331,7 @@ def test_spelling_is_proved_for_any_number_of_nodes(majority, increment, tmp_pat
     assert api.recheck(tmp_path / "proof")
 
 
+@pytest.mark.exhaustive_cases("half is enough")
 @pytest.mark.parametrize(
     ("old", "new"),
     [
@@ -338,6 +347,7 @@ def test_broken_spelling_is_not_proved(old, new):
     assert_refuted_for_any_size(api.parse(broken), api.parse(twin), size=4)
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_election_in_which_the_collector_appoints_another_node_is_proved():
     text = ELECTION.replace(
         "        role := leader\n", "        role := follower\n        send appoint(term) to voter\n"
@@ -370,6 +380,7 @@ REWRITES = {
 """Edits that preserve the meaning of `ELECTION`. One that finds nothing to replace has no effect."""
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @settings(max_examples=examples(10))
 @given(st.lists(st.sampled_from(sorted(REWRITES)), min_size=2, unique=True), st.booleans())
 def test_rewrites_that_preserve_the_meaning_preserve_the_verdict(names, forgets_term):
@@ -380,6 +391,7 @@ def test_rewrites_that_preserve_the_meaning_preserve_the_verdict(names, forgets_
     assert result.answer == ("violated" if forgets_term else "proved"), result.to_text()
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_invariant_is_repaired_if_its_counterexample_needs_four_replies():
     protocol = api.load(ROOT / "bench/specs/ported/ratis.elect")
     assert prove(protocol, ProofOptions((3, 4), seconds=120.0, search_seconds=3600.0)).proved

@@ -65,6 +65,18 @@ def test_every_spec_and_size_is_accounted_for() -> None:
     assert {path.stem for path in INVARIANTS.glob("*.clauses")} == set(UNTIMED)
 
 
+@pytest.mark.gate_cases(
+    "ballot_not_unique-4",
+    "bully-3",
+    "candidate_votes_again-any",
+    "half_is_enough-any",
+    "lock_without_fence-4",
+    "new_leader_reads_early-3",
+    "ring_closes-any",
+    "stale_candidate_wins-3",
+    "stale_vote_counted-3",
+    "term_set_back-3",
+)
 @pytest.mark.parametrize(
     ("name", "size"),
     [pytest.param(*case, id=tag(case)) for case in THERE],
@@ -81,6 +93,14 @@ def test_no_subset_of_clauses_proves_broken_spec(name: str, size: int | None) ->
         assert is_refutation(asked, promised(name).violated, steps)
 
 
+@pytest.mark.exhaustive_cases(
+    "leader_takes_new_term",
+    "lock_without_fence",
+    "vote_expires",
+    "votes_as_a_number",
+    "new_leader_reads_early",
+    "stale_candidate_wins",
+)
 @pytest.mark.parametrize("name", UNTIMED)
 def test_broken_spec_is_not_proved_with_helper_invariant(name: str) -> None:
     """The same of the whole verdict, which says which steps are wrong, or which quorums."""
@@ -104,6 +124,7 @@ def test_broken_spec_holds_at_sizes_without_the_bug(name: str, size: int) -> Non
     assert run_check(protocol, protocol.checks[0], Options(Limits(threads=2))).answer is Answer.HOLDS
 
 
+@pytest.mark.gate_cases("claim_removed")
 @pytest.mark.parametrize("name", [name for name in UNTIMED if name not in HARD])
 def test_helper_invariant_proves_fixed_spec(name: str) -> None:
     """So it is the flaw, and nothing else, for which the proof of the broken spec fails."""
@@ -118,6 +139,9 @@ def test_helper_invariant_proves_fixed_spec(name: str) -> None:
         assert {key: z3_answer(text, SECONDS) for key, text in texts.items()} == dict.fromkeys(texts, "unsat")
 
 
+@pytest.mark.gate_cases(
+    "bully", "demoted_leader_votes_again", "lock_token_reused", "ring_closes", "session_trusted_too_long", "wiped_disk"
+)
 @pytest.mark.parametrize("name", names())
 def test_prove_finds_how_a_broken_spec_is_violated(name: str) -> None:
     """The whole command, which explores the spec's own checks first."""

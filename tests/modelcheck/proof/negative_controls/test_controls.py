@@ -116,6 +116,7 @@ safety s: x >= 3
 """
 
 
+@pytest.mark.exhaustive_cases("x - 1")
 @pytest.mark.parametrize("expression", ["x + -1", "x + (1 - 2)", "x - 1", "-1 + x", "x * 0"])
 def test_counting_down_is_not_proved_for_any_number(expression: str) -> None:
     broken = api.parse(COUNTDOWN.format(expression))
@@ -158,6 +159,7 @@ action go if not done: finish(level)
 """
 
 
+@pytest.mark.exhaustive_cases("int 0..2")
 @pytest.mark.parametrize("parameter", ["int 0..2", "nat"])
 def test_negative_procedure_argument_is_not_proved(parameter: str) -> None:
     text = BELOW.replace("PARAMETER", parameter)

@@ -69,6 +69,7 @@ def test_goals_that_no_mutant_falsifies_are_justified(size: str) -> None:
     assert rest <= BY_PREMISE
 
 
+@pytest.mark.exhaustive_cases("any")
 @pytest.mark.parametrize("size", TABLE)
 def test_all_goals_hold_for_unmutated_spec(size: str) -> None:
     """For any number of processes, of the instances that the counterexamples are to be of."""
@@ -78,6 +79,12 @@ def test_all_goals_hold_for_unmutated_spec(size: str) -> None:
     )
 
 
+@pytest.mark.exhaustive_cases(
+    "any-line 45: ends with `term := 0`",
+    "any-line 46: without `if t > term`",
+    "any-line 62: ends with `term := 0`",
+    "any-line 83, column 25: `with token term` is `with token 1`",
+)
 @pytest.mark.parametrize(("size", "name"), CHANGES)
 def test_a_seeded_change_makes_its_goals_false(size: str, name: str) -> None:
     changed = after(mutants(spec_text())[name].text, size_of(size))
@@ -86,6 +93,7 @@ def test_a_seeded_change_makes_its_goals_false(size: str, name: str) -> None:
     assert {key: changed.answer(key) for key in goals} == dict.fromkeys(goals, "sat")
 
 
+@pytest.mark.exhaustive_cases("any-leaders_are_recorded")
 @pytest.mark.parametrize(("size", "name"), PREMISES)
 def test_goals_do_not_follow_without_their_premise(size: str, name: str) -> None:
     goals = TABLE[size].by_premise[name]
@@ -116,7 +124,7 @@ def test_finite_instance_keeps_axioms_and_is_satisfiable(size: int) -> None:
     assert z3_answer(axioms, 10.0) == "sat"
 
 
-@pytest.mark.exhaustive
+@pytest.mark.exhaustive(reason="the gate has a smaller test of the same behavior")
 @pytest.mark.parametrize("size", SIZES, ids=format_size)
 def test_recomputed_mutation_table_matches_stored_table(size: int | None) -> None:
     now, then = found_for(size), TABLE[format_size(size)]

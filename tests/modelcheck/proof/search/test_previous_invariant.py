@@ -62,6 +62,7 @@ def prove(text, **options):
     return answer, any("previous proof" in line for line in lines), any("searching" in line for line in lines)
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_previous_invariant_replaces_the_search_unless_it_is_declined():
     assert prove(SPEC) == ("proved", False, True)
     assert prove(SPEC.replace("action one", "action begin")) == ("proved", True, False)
@@ -125,6 +126,7 @@ def test_proof_on_another_core_has_the_same_result_and_progress():
     assert not multiprocessing.active_children()
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_comparison_uses_the_previous_invariant():
     def compare():
         return prove_sizes(api.parse(SPEC), (2,), DEFAULT_RUN, is_required=False)
@@ -159,6 +161,7 @@ def test_invariant_for_fixed_sizes_is_tried_only_briefly_for_any_number(monkeypa
     assert own_clauses.prove_from_stored(protocol, ProofOptions((None,)), previous=previous) is None
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.parametrize(
     "text",
     [ONE_REQUEST, (ROOT / "tests" / "modelcheck" / "proof" / "idioms" / "shapes" / "paxos_lease.elect").read_text()],

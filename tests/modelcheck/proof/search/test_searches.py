@@ -77,6 +77,7 @@ def test_timed_spec_that_mentions_messages_is_proved_on_its_own_network():
     assert all(search.assumptions == resolve_assumptions(protocol) for search in plan(protocol))
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.parametrize("text", [MANY_NUMBERS, MANY_FLAGS], ids=["many atoms", "many patterns"])
 def test_templates_cover_the_whole_of_a_wide_spec(text, monkeypatch):
     monkeypatch.setattr(searches, "FrameClauses", None)

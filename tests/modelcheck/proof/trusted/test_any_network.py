@@ -76,6 +76,7 @@ def test_message_property_makes_proof_network_specific() -> None:
         assert holds_on_any_network(protocol, resolve_assumptions(protocol)) == holds
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_election_is_proved_on_worst_case_network() -> None:
     proof = proved(ELECTION)
     assert proof.proved
@@ -89,6 +90,7 @@ def test_broken_election_is_unproved_and_keeps_its_own_network() -> None:
     assert proof.network == replace(WEAKEST_NETWORK, loss=False, duplication=False, reordering=False)
 
 
+@pytest.mark.exhaustive_cases("size(s) == size(node) - 1")
 @pytest.mark.parametrize("size", ["size(s) == 2", "size(s) == size(node) - 1"])
 def test_unsupported_quorums_are_rejected_before_search(size: str) -> None:
     text = ELECTION.replace("\naction stand", f"\ndefine quorum(s: set of node): {size}\n\naction stand")

@@ -21,6 +21,7 @@ def test_solver_has_an_upper_bound_and_its_advised_version_is_tested(package):
     assert f"{package}=={version}" in (ROOT / "constraints.txt").read_text().splitlines()
 
 
+@pytest.mark.exhaustive_cases("pysat", "z3 in refines", "z3")
 @pytest.mark.real_solvers
 @pytest.mark.parametrize(
     ("package", "source", "command"),

@@ -45,6 +45,11 @@ def protocol(claim: str) -> Protocol:
     return check(Source("beacon.elect", SPEC.replace("safety TRUTH", f"safety claim: {claim}")))[0]
 
 
+@pytest.mark.exhaustive_cases(
+    "forall n in node: n.seen < 2-smallest0",
+    "forall n in node: n.seen <= 2-smallest3",
+    "forall n in node: up(n)-smallest1",
+)
 @pytest.mark.parametrize(
     ("claim", "smallest"),
     [

@@ -100,6 +100,7 @@ def test_report_does_not_claim_a_tested_property() -> None:
     assert "not_claimed.tested" in [statement.kind for statement in list_exclusions(evidence)]
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 @pytest.mark.parametrize("constant", ["", "    given is_spare: bool\n"], ids=["plain", "constants"])
 def test_sizes_are_announced_from_the_smallest_with_safety_first(constant: str) -> None:
     lines: list[str] = []

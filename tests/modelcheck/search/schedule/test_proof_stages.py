@@ -60,6 +60,7 @@ def stored_proof(monkeypatch):
     monkeypatch.setattr(checked_models, "prove_models", prove)
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_proof_ends_a_search_that_would_take_hours():
     result = api.check(api.parse(COUNTERS + "check huge: 5 nodes, count <= 200, copy <= 200\n"), jobs=1)
     (search,) = result.to_json()["explorations"]

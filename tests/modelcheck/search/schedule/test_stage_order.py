@@ -101,6 +101,7 @@ def test_dead_end_is_found_before_the_long_search(size, last):
     assert stages[-1].name == last and "exact search" not in [item.name for item in stages]
 
 
+@pytest.mark.exhaustive_cases("3-sampled recovery")
 @pytest.mark.parametrize(("size", "last"), [(3, "sampled recovery"), (1, "short liveness check")])
 def test_worker_finds_the_same_dead_end_beside_the_walks(size, last, monkeypatch):
     def start_and_note(workers):
@@ -177,6 +178,7 @@ def test_last_stages_decide_what_the_budgets_leave_open(size, answer):
     assert verdict.answer is answer and "out of time" in [item.result for item in stages]
 
 
+@pytest.mark.exhaustive_cases("3")
 @pytest.mark.parametrize("size", [3, 4])
 def test_stored_invariant_is_proved_again_after_an_edit(size, reused_results):
     def check_edit(old, new):
@@ -192,6 +194,7 @@ def test_stored_invariant_is_proved_again_after_an_edit(size, reused_results):
     assert check_edit("add: count := count + 1", "add: count := 1 - count") == (Answer.VIOLATED, False)
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.parametrize("limit", [("--memory", "32M"), ("--time", "60")], ids=["memory", "time"])
 def test_limit_keeps_the_proof(limit, reused_results, tmp_path):
     (tmp_path / "my.elect").write_text(COUNTERS)

@@ -74,6 +74,7 @@ def test_validation_rejects_classes_that_differ_from_the_spec(tmp_path):
         assert list(check_package(protocol, changed, names, "oneleader.runtime")), new
 
 
+@pytest.mark.exhaustive(reason="it tests packaging, an example or a tool for testing")
 def test_type_checker_knows_the_inputs_and_outputs_with_only_msgspec(tmp_path):
     modules = generate_package(load(write_spec(tmp_path))[0], ".runtime")
     for module in (*modules, *vendor_runtime(ROOT / "runtime", "service_elector")):

@@ -72,6 +72,7 @@ def test_leader_stays_and_inputs_are_stored(spec, sync_seconds):
     asyncio.run(run())
 
 
+@pytest.mark.exhaustive_cases("0.005")
 @pytest.mark.parametrize("sync_seconds", [0.005, 0.07])
 def test_inputs_hardly_delay_a_failover(sync_seconds):
     async def time_failovers(cluster, nodes):

@@ -81,7 +81,7 @@ class Firewall(Proxy):
         self._server = await asyncio.start_server(self._accept, *self.address)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.exhaustive(reason="the gate has a smaller test of the same behavior")
 @pytest.mark.parametrize("exclusive", ["true", "false"])
 def test_history_is_linearizable(tmp_path, register_packages, exclusive):
     (tmp_path / "events").touch()

@@ -20,6 +20,7 @@ def list_unproved(text: str) -> set[str]:
     return {part for part in invariant.parts if all(part != goal for step, goal in invariant.needs)}
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_backward_search_finds_invariant() -> None:
     protocol = check(Source("election.elect", ELECTION))[0]
     proof = prove(protocol, ProofOptions((3, None)))

@@ -46,6 +46,7 @@ def proof_of(text: str, clauses: str = "") -> Proof:
     return prove(protocol, ProofOptions((3, None)))
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 @pytest.mark.usefixtures("without_learned_clauses")
 def test_failed_search_names_the_step_and_suggests_the_missing_clause() -> None:
     result = api.prove(api.parse(FIVE), sizes=[3, "any"])
@@ -60,6 +61,7 @@ def test_handwritten_clause_completes_proof() -> None:
     assert proof_of(FIVE, "invariant not_all_five: not (a and b and c and d and e)\n").proved
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.usefixtures("without_learned_clauses")
 def test_suggested_clause_leads_to_the_next_missing_clause() -> None:
     text = FIVE.replace("all: bool", "ready: bool = false\n    all: bool").replace(

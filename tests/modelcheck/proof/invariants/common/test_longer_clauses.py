@@ -38,6 +38,7 @@ def prove_on_own_network(protocol: Protocol, size: int) -> Proof:
     return prove_with_first_search(protocol, size, lambda search: not search.is_for_any_network)
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.parametrize(
     "name",
     [
@@ -60,6 +61,7 @@ def test_duplicated_lock_handoff_is_not_proved() -> None:
     assert_invariant_refuted(wrong, proof_of(read("decentralized_lock")))
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_proof_falls_back_to_reordering_network() -> None:
     text = (ELECTIONS / "ricart_agrawala.elect").read_text(encoding="utf-8")
     in_order = check(Source("in_order", text.replace("network: reordering", "network: reliable")))[0]
@@ -75,17 +77,20 @@ def test_lock_on_duplicating_network_is_not_proved() -> None:
     assert_refuted(prove_on_own_network(doubled, 2), "mutex")
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_suzuki_kasami_is_proved_despite_stale_tokens() -> None:
     """Old tokens stay in the network forever."""
     assert proof_of(read("suzuki_kasami")).is_part_proved
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_allocator_is_proved_with_message_uniqueness_clause() -> None:
     proof = proof_of(read("simple_allocator"))
     assert proof.is_part_proved
     assert any(" beside grant(" in clause.text for clause in proof.inferred)
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_lamport_mutex_is_proved_with_fifo_and_definitions() -> None:
     proof = proof_of(read("lamport_mutex"))
     assert proof.is_part_proved
@@ -100,6 +105,7 @@ def test_a_mutex_that_does_not_wait_for_all_answers_is_not_proved() -> None:
     assert_refuted(prove_with_first_search(hasty, 2), "mutex")
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.parametrize("name", ["raymond", "sharded_kv"])
 def test_token_passing_protocols_are_proved(name: str) -> None:
     """Of two messages four processes would have to be spoken of, so it is left open from whom one is, or to whom."""

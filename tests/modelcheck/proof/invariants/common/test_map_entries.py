@@ -36,6 +36,7 @@ leader if role == leader with token term
 """
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.parametrize(
     ("entry", "empty", "counted", "reset", "is_safe"),
     [

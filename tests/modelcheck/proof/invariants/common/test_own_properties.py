@@ -48,6 +48,7 @@ def proof():
     return prove(api.parse(REMEMBERED_LEADER), ProofOptions((None,), search_seconds=3600.0))
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_property_about_remembered_leaders_needs_no_quorum_clause(proof):
     assert proof.proved
     used = proof.sizes[0].uses["implied-followers_agree"]["followers_agree"]
@@ -55,6 +56,7 @@ def test_property_about_remembered_leaders_needs_no_quorum_clause(proof):
     assert not [name for name in used if "quorum" in name]
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_property_stays_implied_when_the_clauses_are_read_back(proof):
     again = prove(proof.protocol, ProofOptions((4, None), search=False))
     assert again.proved

@@ -20,6 +20,7 @@ class InterruptionError(Exception):
     """As BudgetExceededError, after which something else would be tried."""
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.parametrize("text", [ELECTION, TEXT], ids=["templates", "frames"])
 def test_repeatedly_interrupted_search_finishes_by_resuming(text, tmp_path, monkeypatch, request):
     if text == ELECTION:

@@ -50,6 +50,7 @@ def is_inductive(world, clause, hypotheses):
     return all(world.core(violation, hypotheses) is not None for _, _, violation in world.iter_violations(clause))
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_clause_atoms_can_refer_to_different_messages():
     """Two grants may follow each other, and an atom about one of them must not fix which one another atom means."""
     world, _, shape = make_lock_service_world()
@@ -79,6 +80,7 @@ def test_clauses_are_equal_up_to_renaming():
     assert clause != make_clause(shape, ("p2.role == leader", False), ("p1.term < p2.term", True))
 
 
+@pytest.mark.exhaustive_cases("-9-0")
 @pytest.mark.parametrize(("low", "high"), [(0, 1000), (-9, 0)])
 def test_small_world_has_the_large_and_negative_constants_of_the_spec(low, high):
     invariant = make_search(api.parse(COUNTER.format(low=low, high=high)), SHORT_TEMPLATES).find_invariant()

@@ -32,6 +32,7 @@ def list_rewritten(result):
     return [[counter.variable for counter in counters] for counters in (rewriting.sets, rewriting.ignored)]
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.parametrize(
     "name",
     [
@@ -53,6 +54,7 @@ def test_a_counter_is_proved_for_any_number_of_nodes(name):
     assert result.to_json()["network"]["duplication"] == (name in ("REMEMBERED", "PEER_STATES"))
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_a_counter_that_safety_does_not_need_is_ignored():
     result = prove(specs.PRE_VOTE)
     assert result.answer == "proved"
@@ -60,6 +62,7 @@ def test_a_counter_that_safety_does_not_need_is_ignored():
     assert result.to_json()["recovery"] == []
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.parametrize(
     ("name", "expected"),
     [("REJECTIONS", [["votes"], ["rejected"]]), ("BALLOTS", [["votes"], ["willing"]]), ("SHARED", [["votes"], []])],
@@ -72,6 +75,7 @@ def test_two_counts_are_proved_and_rechecked(name, expected, tmp_path):
     assert api.recheck(tmp_path / "certificate", api.parse(getattr(specs, name))).exit_status == 0
 
 
+@pytest.mark.exhaustive_cases("COUNTDOWN-change0", "PENDING-change1", "SHARED-change4")
 @pytest.mark.parametrize(
     ("name", "change"),
     [
@@ -107,11 +111,13 @@ def test_a_voter_whose_state_lets_it_count_twice_has_no_counting_lemma(change, m
     assert_refuted(prove_as_written(rewrite_counters(protocol, rewriting, is_lemma=True), 3))
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_an_unsupported_counter_is_named_in_the_result():
     text = specs.edit(specs.ONE_REQUEST, ("votes := 0", "votes := term - term"))
     assert "The counter `votes`" in prove(text, search_seconds=20).to_text()
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_a_counter_with_a_range_is_proved_for_the_sizes_that_fit():
     result = prove(
         specs.edit(specs.MINIMAL, ("votes: nat", "votes: int 0..5")), sizes=[3, "any"], recovery_seconds=0.01
@@ -121,6 +127,7 @@ def test_a_counter_with_a_range_is_proved_for_the_sizes_that_fit():
     assert "(line " not in result.to_json()["sizes"][1]["refused"]
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_a_deciding_counter_with_a_range_is_rewritten_only_once():
     lines = []
     text = specs.edit(specs.REJECTIONS, ("votes: nat", "votes: int 0..5"), (", votes <= 3", ""))
@@ -129,6 +136,7 @@ def test_a_deciding_counter_with_a_range_is_rewritten_only_once():
     assert sum(line.startswith("3 nodes: ") and "obligations" in line for line in lines) == 1
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_a_count_of_rejections_in_the_same_handler_does_not_shorten_the_search():
     given = []
 
@@ -158,6 +166,7 @@ def test_a_partial_proof_of_the_rewritten_spec_is_not_claimed_for_the_original()
     assert proof.reduced is None
 
 
+@pytest.mark.exhaustive_cases("COUNTED_TWICE")
 @pytest.mark.parametrize("name", ["COUNTED_TWICE", "DUPLICATED"])
 def test_a_vote_that_counts_twice_is_a_violation(name, monkeypatch):
     monkeypatch.setattr(budgets, "BRIEF_SEARCH_SECONDS", 600.0)
@@ -171,6 +180,7 @@ def test_a_delay_is_accepted_on_a_network_that_duplicates_in_order():
     assert result.answer in ("proved", "unknown")
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_an_invariant_about_sets_is_not_offered_for_the_spec_with_its_counter(tmp_path):
     spec, saved = tmp_path / "counted.elect", tmp_path / "counted.invariant"
     spec.write_text(specs.ONE_REQUEST)
@@ -180,6 +190,7 @@ def test_an_invariant_about_sets_is_not_offered_for_the_spec_with_its_counter(tm
     assert str(saved) in done.stderr
 
 
+@pytest.mark.exhaustive(reason="it tests wording, presentation or how a command stops")
 def test_a_report_says_that_its_invariant_is_about_the_rewritten_spec(tmp_path):
     spec, report = tmp_path / "counted.elect", tmp_path / "counted.html"
     spec.write_text(specs.ONE_REQUEST)
@@ -217,6 +228,7 @@ def call_it_ignored(manifest, folder):
     manifest["counters"] |= {"sets": [], "ignored": ["node.votes"]}
 
 
+@pytest.mark.exhaustive_cases("claim_duplication", "hide_rewriting")
 @pytest.mark.parametrize("forge", [claim_duplication, remove_lemma, hide_rewriting, call_it_ignored])
 def test_a_certificate_that_claims_more_than_its_lemma_is_rejected(certificate, tmp_path, forge):
     folder = shutil.copytree(certificate, tmp_path / "forged")

@@ -68,6 +68,7 @@ def proofs():
     return search(api.parse(ACKED), (3, 4))[0]
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_each_size_is_proved_in_turn(proofs):
     assert [[size.proved for size in proof.sizes] for proof in proofs] == [[True, False], [True, True]]
     assert [OWN in proof.not_decided for proof in proofs] == [True, False]
@@ -234,7 +235,7 @@ def test_messages_of_the_pre_vote_are_left_out():
     assert names.isdisjoint(("ask", "yes"))
 
 
-@pytest.mark.exhaustive
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.parametrize("name", ["postgresql/failover", "log_store/freshest", "consumer/clean_handover"])
 def test_example_is_proved_without_its_clauses(name):
     assert search(api.load(ROOT / f"docs/examples/{name}.elect"), (3, 4, 5))[0][-1].proved

@@ -141,6 +141,7 @@ def write_election(**parts):
     return api.parse(ELECTION.format(**DEFAULTS | parts))
 
 
+@pytest.mark.exhaustive_cases("constant", "list", "record")
 @pytest.mark.parametrize("name", VARIANTS)
 def test_election_is_proved_and_its_broken_variant_is_not(name):
     parts, bug = VARIANTS[name]

@@ -224,6 +224,7 @@ def test_printing_preserves_meaning_of_inferred_clauses(name: str, size: int) ->
     assert false or size == 1, "some states are not reachable"
 
 
+@pytest.mark.exhaustive_cases("lock_service", "raft")
 @pytest.mark.parametrize("name", PROVED)
 @settings(drawn, max_examples=examples(10))
 @given(st.integers(0, 1 << 30))

@@ -94,6 +94,7 @@ def test_inclusions_hold_in_the_samples_and_justify_each_counted_vote():
     assert "q.state == candidate" in map(show, by_flags[False, True].premises)
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 @pytest.mark.parametrize(
     "name", ["ceph", "kraft", "kudu", "learners", "omnipaxos", "rabbitmq_ra", "request_id", "tarantool", "zen2"]
 )
@@ -101,17 +102,20 @@ def test_ported_election_is_proved_for_any_size(name):
     assert prove(load_election(name), PATIENT).proved
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_election_that_needs_a_clause_with_four_literals_is_proved():
     resigning = "    granted := {self}\n    broadcast vote_request(epoch, true)\n\nleader"
     harmless_vote = resigning.replace("\n", "\n    send vote_response(epoch, false, true) to self\n", 1)
     assert prove(load_election("kraft", (resigning, harmless_vote)), PATIENT).proved
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_invariant_that_fails_only_at_five_nodes_is_repaired():
     protocol = load(SPECS / "learners_variant.elect")[0]
     assert prove(protocol, replace(PATIENT, sizes=(5,))).proved
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_election_with_a_pair_token_is_proved():
     protocol = load_election("zen2", ("process node:", "process node ordered:"), ("token term", "token (term, self)"))
     proof = prove(protocol, PATIENT)
@@ -119,6 +123,11 @@ def test_election_with_a_pair_token_is_proved():
     assert "tokens_only_rise" in proof.clauses
 
 
+@pytest.mark.exhaustive_cases(
+    "ceph-acked in {none, other}-acked == none or acked >= other",
+    "kraft-ok and not pre and state == candidate-ok and state == candidate",
+    "request_id-durable request_id-request_id",
+)
 @pytest.mark.parametrize(
     ("name", "right", "wrong"),
     [
@@ -133,6 +142,7 @@ def test_no_invariant_is_found_for_a_broken_election(name, right, wrong):
     assert make_search(protocol).find_invariant() is None
 
 
+@pytest.mark.exhaustive_cases("False")
 @pytest.mark.parametrize("votes_twice", [False, True])
 def test_election_with_logs_is_proved_unless_nodes_vote_twice(votes_twice):
     text = (ROOT / "bench/specs/ported/raft_log.elect").read_text(encoding="utf-8")
@@ -144,6 +154,7 @@ def test_election_with_logs_is_proved_unless_nodes_vote_twice(votes_twice):
     assert (invariant is None) == votes_twice
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_chain_of_quorum_lemmas_is_replaced_by_a_single_lemma():
     """In this variant, votes and acknowledgements of heartbeats share a message type."""
     protocol = load(SPECS / "merged_messages.elect")[0]
@@ -152,6 +163,7 @@ def test_chain_of_quorum_lemmas_is_replaced_by_a_single_lemma():
     assert sum("_has_vote_quorum" in name for name in proof.clauses) == 1
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_whole_hypotheses_are_retried_if_the_brief_attempt_times_out(monkeypatch):
     is_proved_from = size_solver.is_proved_from
 

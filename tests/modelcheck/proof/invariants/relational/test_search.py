@@ -27,6 +27,7 @@ def test_relational_search_applies_only_to_value_passing_specs():
     assert not has_paxos_acceptors(load(ROOT / "spec/protocols/raft.elect")[0])
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_inferred_invariant_is_proved_for_any_size():
     proof = prove(PROTOCOL, PATIENT)
     assert proof.proved
@@ -37,10 +38,12 @@ def test_no_invariant_is_found_if_ballot_can_decrease():
     assert found_in(TEXT.replace(" if b > kept_in", "")) is None
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_flexible_paxos_is_proved_without_help():
     assert prove(load(ELECTIONS / "flexible_paxos.elect")[0], PATIENT).proved
 
 
+@pytest.mark.exhaustive_cases("quorums do not meet")
 @pytest.mark.parametrize(
     ("right", "wrong"),
     [(" and best in {0, v}", ""), ("2 * size(s) >= size(node)", "4 * size(s) >= size(node)")],
@@ -67,6 +70,7 @@ def test_own_numbers_resolves_let_bindings(named, is_own):
     assert bool([evaluate(one.expression, scope) for one in iter_ownership_lemmas(protocol)]) == is_own
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_search_gives_up_when_numbers_overflow_tables():
     assert found_in(TEXT.replace(" if offered == 0", "").replace("kept_in + 1", "ballot * 100 + 1")) is None
 
@@ -78,6 +82,7 @@ def test_too_few_distinct_values_leave_spec_unproved():
     assert_refuted(size)
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_search_supports_optional_enum_values():
     was_offered = "forall n in node: n.kept != none implies exists o in node: o.offered == n.kept"
     protocol = changed(
@@ -92,6 +97,7 @@ def test_search_supports_optional_enum_values():
     assert "kept_from_v_of_offer" in proof.clauses
 
 
+@pytest.mark.exhaustive_cases("kept_in + 1-True")
 @pytest.mark.parametrize(("sent", "is_safe"), [("kept_in + 1", True), ("kept_in", False)])
 def test_search_sees_a_failure_that_sends_a_value_out_of_range(sent, is_safe):
     text = TEXT.replace("kept_in + 1", sent).replace("network:", "message earlier(ballot: nat)\nnetwork:")

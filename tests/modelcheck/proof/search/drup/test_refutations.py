@@ -121,6 +121,7 @@ def test_refute_needs_pysat_but_checking_does_not(monkeypatch: pytest.MonkeyPatc
     check_refutation([(1,), (-1,)], [ProofStep(())])
 
 
+@pytest.mark.exhaustive_cases("MAX_REFUTED_TERMS")
 @pytest.mark.parametrize("limit", ["MAX_REFUTED_TERMS", "MAX_REFUTED_CONGRUENCES"])
 def test_goal_that_is_too_large_is_left_out_and_the_certificate_still_holds(tmp_path, monkeypatch, limit):
     monkeypatch.setattr(write_certificate, limit, 0)

@@ -78,6 +78,7 @@ def get_property(protocol, name):
     return next(claim for claim in protocol.properties if claim.name == name)
 
 
+@pytest.mark.exhaustive_cases("production")
 @pytest.mark.parametrize("name", ["raft", "production"])
 def test_quorum_can_elect_at_every_size(name):
     assert proved_sizes(api.load(name), CAN_ELECT, [2, 3, 4, 5, 7, None]) == [2, 3, 4, 5, 7, None]
@@ -101,12 +102,14 @@ def test_minority_is_not_proved(size, side):
         assert synthesize(obligation, (), SECONDS) is None
 
 
+@pytest.mark.exhaustive_cases("quorum_knows_led_tokens")
 @pytest.mark.parametrize("clause", [TOKEN_LEMMA, "election_is_armed"])
 def test_election_needs_each_lemma(clause):
     with expect_refutation():
         assert proved_sizes(api.load("raft"), CAN_ELECT, [3], without=[clause]) == []
 
 
+@pytest.mark.exhaustive_cases("None")
 @pytest.mark.parametrize("size", [3, None])
 def test_every_round_of_a_schedule_is_needed(size):
     instantiate = assume_stored_invariant(api.load("raft"))
@@ -239,6 +242,7 @@ def test_ordered_network_gets_no_recovery_proof():
     assert add_recovery(proof, ordered).recovery == ()
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_renamed_edit_is_proved_without_help():
     text = api.load("raft").source.text.replace("voted_for", "choice").replace("protocol raft", "protocol mine")
     result = api.prove(api.parse(text, "mine.elect"), sizes=[3, "any"], query_seconds=SECONDS).to_json()
@@ -247,6 +251,7 @@ def test_renamed_edit_is_proved_without_help():
     assert EMERGES not in result["not_decided"]
 
 
+@pytest.mark.gate_cases("7")
 @needs_compiler
 @pytest.mark.parametrize("part", range(8))
 def test_no_mutant_with_a_dead_end_is_proved(part):

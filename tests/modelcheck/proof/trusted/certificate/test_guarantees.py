@@ -94,6 +94,7 @@ def without_models(monkeypatch):
     monkeypatch.setattr(layers, "build_general_obligations", lambda *_: ())
 
 
+@pytest.mark.exhaustive_cases("cached term", "operator flag", "tie breaker")
 @pytest.mark.usefixtures("without_models")
 @pytest.mark.parametrize("name", ["rejections", "cached term", "operator flag", "tie breaker"])
 def test_cvc5_confirms_the_guarantees_of_an_edit(name, tmp_path):

@@ -84,6 +84,7 @@ def test_recheck_accepts_valid_certificate(certificate: Path, protocol: Protocol
     assert "NOT" not in found.assumptions
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_cvc5_gives_its_own_proof_of_every_goal(certificate: Path, tmp_path: Path) -> None:
     found = recheck(certificate, None, Cvc5Options(20.0, DEFAULT_RUN, tmp_path / "proofs"), unheard)
     assert found.holds, (found.wrong, found.open)
@@ -94,6 +95,7 @@ def test_cvc5_gives_its_own_proof_of_every_goal(certificate: Path, tmp_path: Pat
         recheck(certificate, None, Cvc5Options(1.0, DEFAULT_RUN, tmp_path / "proofs"), unheard)
 
 
+@pytest.mark.exhaustive_cases("3/initial.smt2", "any/step-01.smt2", "proof.elect", "report.md")
 @pytest.mark.parametrize("name", ["spec.elect", "proof.elect", "report.md", "3/initial.smt2", "any/step-01.smt2"])
 def test_recheck_detects_modified_file(small: Path, name: str) -> None:
     path = small / name
@@ -288,6 +290,7 @@ safety small: x < 2
 """
 
 
+@pytest.mark.exhaustive_cases("    or true\\n", "  implies false\\n")
 @pytest.mark.parametrize(
     "more", ["    or true\n", "\n# no\n    or true\n\ninvariant fine: true\n", "  implies false\n"]
 )
@@ -473,6 +476,7 @@ def test_edited_title_of_an_obligation_is_rejected_or_named_as_unverified(certif
     assert rechecked(certificate).method[-1].startswith("NOT verified: the titles")
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_certificate_survives_a_changed_encoder(certificate):
     """Simulate an encoder that prints other text, numbers its steps differently and renames its hypotheses."""
     for path in [*certificate.rglob("*.smt2"), *certificate.rglob("*.drup")]:

@@ -143,6 +143,7 @@ def is_proved(text):
         return None
 
 
+@pytest.mark.exhaustive_cases("many")
 @pytest.mark.parametrize("seeds", [range(12), range(12, 200)], ids=["few", "many"])
 def test_real_step_is_never_proved_impossible(seeds):
     answers = {seed: is_proved(write_case(seed)) for seed in seeds}
@@ -153,6 +154,7 @@ def test_real_step_is_never_proved_impossible(seeds):
     assert any(map(is_proved, twins))
 
 
+@pytest.mark.exhaustive_cases("many")
 @pytest.mark.parametrize("seeds", [range(4), range(4, 60)], ids=["few", "many"])
 def test_rewrites_of_random_arithmetic_agree_with_the_text(seeds):
     specs = (

@@ -29,12 +29,14 @@ def test_true_comparison_of_a_difference_is_proved(condition):
     assert prove_as_written(parse(f"safety claim: {condition}\n"), None).proved
 
 
+@pytest.mark.exhaustive_cases("x - 1 >= 0", "y - 1 < x - 1")
 @pytest.mark.parametrize("condition", ["x - 1 >= 0", "y - 1 < x - 1", "min(x - 1, y) >= 0"])
 def test_false_comparison_of_a_difference_is_not_proved(condition):
     twin = parse(f"safety claim: x > y implies {condition}\n")
     assert_refuted_for_any_size(parse(f"safety claim: {condition}\n"), twin, "claim")
 
 
+@pytest.mark.exhaustive_cases("x >= 0-False")
 @pytest.mark.parametrize(("guard", "is_safe"), [("x > 0", True), ("x >= 0", False)])
 def test_negative_message_field_is_a_runtime_error(guard, is_safe):
     text = "action tell if {}: broadcast note(x - 1)\nsafety claim: x >= 0\n"
@@ -44,6 +46,9 @@ def test_negative_message_field_is_a_runtime_error(guard, is_safe):
         assert_refuted_for_any_size(parse(text.format(guard)), parse(text.format("x > 0")), "failure")
 
 
+@pytest.mark.exhaustive_cases(
+    "if x > 0: x := x - 2-next(x) + 2 >= x-False", "if x > 1: x := x - 2-next(x) + 1 >= x-False"
+)
 @pytest.mark.parametrize(
     ("action", "claim", "is_safe"),
     [

@@ -92,10 +92,12 @@ def _open(text: str, about: str = "") -> set[str]:
     return found
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_matching_discharges_goals_about_sets_in_messages() -> None:
     assert not _open(PASSED_ON)
 
 
+@pytest.mark.exhaustive_cases("    broadcast now(version, members)", "    version := version + 1\\n")
 @pytest.mark.parametrize("old", BROKEN)
 def test_matching_leaves_goal_of_broken_spec_open(old: str) -> None:
     new, goal = BROKEN[old]

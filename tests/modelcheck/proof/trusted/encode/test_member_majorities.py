@@ -9,6 +9,7 @@ from oneleader.modelcheck.proof.trusted.scope import make_untimed_setting
 from tests.properties.relation_support import Encoded, for_any_number
 
 
+@pytest.mark.exhaustive_cases("4")
 @pytest.mark.parametrize("size", [1, 2, 3, 4])
 def test_near_majorities_intersect(size):
     setting = make_untimed_setting(api.load("raft"), size)

@@ -85,6 +85,7 @@ def test_solver_error_is_not_treated_as_answer(broken: str) -> None:
     assert all(answer.startswith("error") for answer in cvc5_answers(text, 1))
 
 
+@pytest.mark.exhaustive_cases("tokens_are_numbers", "type_of_node_x")
 @pytest.mark.parametrize(
     "name", ["minority_cannot_elect", "leaders_are_recorded", "type_of_node_x", "tokens_are_numbers"]
 )

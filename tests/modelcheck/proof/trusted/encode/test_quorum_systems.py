@@ -36,6 +36,10 @@ def flexible(seal: str, store: str) -> Protocol:
     return check(Source("flexible", TEXT.replace("SEAL", seal).replace("STORE", store)))[0]
 
 
+@pytest.mark.exhaustive_cases(
+    "4 * size(s) >= 3 * size(node)-4 * size(s) >= size(node)-False",
+    "7 * size(s) > 4 * size(node)-7 * size(s) > 2 * size(node)-False",
+)
 @pytest.mark.parametrize(
     ("seal", "store", "is_proved"),
     [
@@ -64,6 +68,7 @@ def test_intersection_is_checked_for_all_sizes() -> None:
     assert answers["enough_to_seal-meets-enough_to_store-of-node"] == "sat"
 
 
+@pytest.mark.exhaustive_cases("n.sealed-False", "up(n)-False")
 @pytest.mark.parametrize(("condition", "is_safe"), [("n.stored", True), ("n.sealed", False), ("up(n)", False)])
 def test_state_dependent_definition_is_not_a_quorum_system(condition: str, is_safe: bool) -> None:
     members = f"{{n in node if {condition}}}"

@@ -276,6 +276,7 @@ faults: crash up to 2, partition, restart, disk loss up to 1
 """
 
 
+@pytest.mark.exhaustive_cases("loss, duplication", "loss, reordering", "reliable")
 @pytest.mark.parametrize("network", ["reliable", "loss, duplication", "loss, reordering", "duplication, reordering"])
 def test_encoding_of_sets_maps_rings_and_queues_matches_reference(network: str) -> None:
     found = encoded(CROWDED.format(network=network), 2, 2)
@@ -305,6 +306,7 @@ def test_messages_are_queued_in_send_order() -> None:
     assert queues == {(node, server): ["ask"], (server, node): ["also", "granted", "also"]}
 
 
+@pytest.mark.exhaustive_cases("new_leader_reads_early", "stale_candidate_wins")
 @pytest.mark.parametrize("path", SHIPPED, ids=lambda path: path.stem)
 def test_builtin_spec_steps_match_reference(path: Path) -> None:
     found = encoded(path.read_text(encoding="utf-8"))
@@ -329,6 +331,13 @@ def twice_bound(term: Term, bound: frozenset[Term] = frozenset()) -> bool:
     return any(twice_bound(part, bound) for part in term.arguments if free_variables(part) or part.operator != "apply")
 
 
+@pytest.mark.exhaustive_cases(
+    "client_go_releases",
+    "hosted_lock_does_not_wait",
+    "zookeeper_lock",
+    "new_leader_reads_early",
+    "stale_candidate_wins",
+)
 @pytest.mark.parametrize("path", SHIPPED, ids=lambda path: path.stem)
 def test_no_variable_is_captured(path: Path) -> None:
     """Also of any number of processes, and where what a step changes is written out."""

@@ -47,6 +47,15 @@ def any_states(found: Encoded) -> set[State]:
     return passed_through(found) | {state for seed in range(8) for state in states_of(replace(found, seed=seed), 4)}
 
 
+@pytest.mark.exhaustive_cases(
+    "any number-delay_duplication",
+    "any number-delay_reordering",
+    "any number-pauses",
+    "fixed-delay_duplication",
+    "fixed-delay_reordering",
+    "quantified-delay_duplication",
+    "quantified-delay_reordering",
+)
 @every_spec
 @in_every_form
 def test_timed_transition_relation_matches_reference(name: str, form: str) -> None:
@@ -81,6 +90,15 @@ def agree(found: Encoded, states: set[State]) -> None:
         compared(found, state)
 
 
+@pytest.mark.exhaustive_cases(
+    "any number-delay",
+    "any number-delay_duplication",
+    "any number-delay_loss",
+    "any number-delay_reordering",
+    "fixed-delay_duplication",
+    "fixed-delay_loss",
+    "fixed-delay_reordering",
+)
 @every_spec
 @in_every_form
 def test_initial_state_and_assumptions_match_reference(name: str, form: str) -> None:

@@ -44,6 +44,7 @@ def prove(replacements):
     return protocol, decide_guarantees(protocol)
 
 
+@pytest.mark.gate_cases("rejections")
 @pytest.mark.parametrize("name", EDITS)
 def test_edit_keeps_both_guarantees(name):
     _, results = prove(EDITS[name])
@@ -194,6 +195,7 @@ def test_quorum_that_is_no_majority_needs_confirmation_to_rejoin():
     assert results[REJOIN].unmet
 
 
+@pytest.mark.exhaustive_cases("== 1-True")
 @pytest.mark.parametrize(("chiefs", "is_proved"), [("== 1", True), (">= 1", False)])
 def test_fixed_sizes_rely_on_the_assumptions_about_constants(chiefs, is_proved, monkeypatch):
     monkeypatch.setattr(Search, "holds_for_any_size", lambda *_: False)

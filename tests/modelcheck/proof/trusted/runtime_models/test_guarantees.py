@@ -22,6 +22,7 @@ def list_unmet(name, old="", new=""):
     return {guarantee: result.unmet for guarantee, result in decide_guarantees(protocol).items()}
 
 
+@pytest.mark.exhaustive_cases("priority-expected2", "production_members-expected4")
 @pytest.mark.parametrize(
     ("name", "expected"),
     [
@@ -37,6 +38,7 @@ def test_built_in_spec_gets_its_guarantees(name, expected):
     assert {guarantee for guarantee, unmet in list_unmet(name).items() if not unmet} == expected
 
 
+@pytest.mark.gate_cases("half_is_enough", "term_set_back", "vote_forgotten")
 @pytest.mark.parametrize(
     "name",
     [
@@ -63,6 +65,7 @@ FAULTS = {
 }
 
 
+@pytest.mark.exhaustive_cases("disjoint quorums", "heartbeat with another token", "volatile term")
 @pytest.mark.parametrize("fault", FAULTS)
 def test_spec_that_breaks_the_lease_is_not_exclusive(fault):
     old, new, obligation = FAULTS[fault]
@@ -104,6 +107,7 @@ RESPELLINGS = {
 }
 
 
+@pytest.mark.exhaustive_cases("role tests", "token in the second field")
 @pytest.mark.parametrize("respelling", RESPELLINGS)
 def test_respelled_spec_keeps_its_guarantees(respelling):
     text = list_builtin_specs()["production"].read_text(encoding="utf-8")
@@ -125,6 +129,7 @@ MEMBERSHIP_FAULTS = {
 }
 
 
+@pytest.mark.gate_cases("half is a quorum")
 @pytest.mark.parametrize("fault", MEMBERSHIP_FAULTS)
 def test_unsafe_membership_change_is_not_exclusive(fault):
     old, new, obligation = MEMBERSHIP_FAULTS[fault]
@@ -137,6 +142,7 @@ def test_cvc5_proves_exclusivity_for_any_number_of_changing_members():
         assert cvc5_answers(file.text, 30) == [UNSAT] * len(file.goals), file.name
 
 
+@pytest.mark.exhaustive(reason="a failure only loses or delays a verdict")
 def test_cvc5_proves_exclusivity_for_changing_members():
     protocol, _ = load(list_builtin_specs()["production_members"])
     for file in build_guarantee_obligations(protocol, EXCLUSIVE, 5):

@@ -143,6 +143,7 @@ def prove_model(model):
     return files, max(find_budget(partial(is_proved, file)) for file in files)
 
 
+@pytest.mark.exhaustive_cases("MembershipChange", "Reconfiguration")
 @pytest.mark.parametrize("model", [Lease, LeaseTiming, Rejoin, Bootstrap, Reconfiguration, MembershipChange])
 def test_z3_proves_model(model):
     for file in build_model_obligations(model()):
@@ -157,6 +158,11 @@ def test_negative_control_has_a_run_that_the_correct_model_excludes(model, flaw)
         RUNS[model]().play(script)
 
 
+@pytest.mark.exhaustive_cases(
+    "membership: change before restamping",
+    "reconfiguration: change without a lease",
+    "reconfiguration: change without acknowledgements",
+)
 @pytest.mark.parametrize(("model", "flaw"), CONTROLS)
 def test_negative_control_is_not_proved(model, flaw):
     assert RUNS[model](flaw).play(COUNTEREXAMPLES[model][flaw])

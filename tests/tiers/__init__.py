@@ -1,1 +1,0 @@
-"""Assign each test to the suite that runs it."""
