@@ -20,7 +20,7 @@ from oneleader.modelcheck.search.conditions import collect_conditions, list_othe
 from oneleader.modelcheck.search.models import describe_bounds, describe_fixed_constants, describe_sizes
 from oneleader.modelcheck.search.random_runs.walks import WalkViolation
 from oneleader.modelcheck.search.verdict import Exploration, Result
-from oneleader.modelcheck.semantics.properties import list_checked_properties
+from oneleader.modelcheck.semantics.properties import FAILURE, list_checked_properties, property_names
 from oneleader.modelcheck.traces.trace import Trace
 
 MAX_NAMED = 2
@@ -74,7 +74,15 @@ def _state_success(findings: Findings) -> str:
 
 def _state_scope(searches: Sequence[Exploration]) -> str:
     chosen = describe_fixed_constants(searches[0].model)
-    return f"{Answer.HOLDS.value} for {describe_clusters(searches)}" + (f" (only for {chosen})" if chosen else "")
+    limits = "; ".join(filter(None, (chosen and f"only for {chosen}", _describe_selection(searches))))
+    return f"{Answer.HOLDS.value} for {describe_clusters(searches)}" + (f" ({limits})" if limits else "")
+
+
+def _describe_selection(searches: Sequence[Exploration]) -> str:
+    """Say that the user has left out properties, which may well be violated."""
+    names = property_names(searches[0].model.protocol)
+    selected = [name for name in names if any(item.model.only is None or name in item.model.only for item in searches)]
+    return "" if {*selected, FAILURE} == set(names) else "only for the selected properties"
 
 
 def _mention_proof(findings: Findings, conjunction: str) -> str:

@@ -12,6 +12,7 @@ from oneleader.api.comparing import CompareResult
 from oneleader.cli.nodes.generate import format_grades
 from oneleader.cli.sizing import compare
 from oneleader.modelcheck.evidence.table import Mark
+from oneleader.modelcheck.render.last_line import state_answer
 from oneleader.modelcheck.render.proof.caveats import list_gaps
 from oneleader.modelcheck.render.summary import summarize_findings
 from oneleader.runtime.protocol.scope import PackageScope
@@ -49,6 +50,11 @@ def test_last_line_agrees_with_the_exit_status(command, text, options, status, t
     result = run_cli(command, "my.elect", *options, cwd=tmp_path)
     assert result.returncode == status
     assert re.match(rf"\w+: ({OPENINGS[status]})\b", result.stdout.splitlines()[-1])
+
+
+def test_last_line_says_that_properties_were_left_out():
+    result = api.check(api.parse(COUNTER + "safety idle: count == 0\n"), properties=["natural"], jobs=1)
+    assert_golden(GOLDEN / "check_selected.txt", state_answer(result.findings) + "\n")
 
 
 def test_unfinished_comparison_starts_with_unknown():
