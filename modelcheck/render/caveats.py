@@ -99,7 +99,7 @@ def _list_own_assumptions(
         # A quorum is part of the property's own declaration, and the timing has the delay.
         yield Fact(f"with {sizes}, {assumption}", short, scope, name, "" if has_quorum else None)
     if isinstance(result, StaysResult) and result.idle_inputs:
-        yield Fact(describe_idle_inputs(result.idle_inputs), "no further inputs", scope, name)
+        yield Fact(describe_idle_inputs(result.idle_inputs), "no input once the cluster has settled", scope, name)
 
 
 def _omit_parts(fact: Fact, omitted: Sequence[str]) -> Fact:
@@ -179,10 +179,10 @@ def list_gaps(
     if counts := [
         r.start_states for e in explorations for r in e.liveness if isinstance(r, RecoversResult) and r.is_tested
     ]:
-        yield Fact(f"for a tested property, all but a random sample of {min(counts):,} states")
+        yield Fact(f"the states outside a random sample of {min(counts):,}, where a property is only tested")
     for result in liveness:
         if isinstance(result, StaysResult) and result.is_tested:
-            yield Fact(f"for {result.claim.name} where it is only tested, all but a random sample of runs")
+            yield Fact(f"the runs outside a random sample, where {result.claim.name} is only tested")
         if isinstance(result, BoundedResponseResult) and result.is_tested:
             short = f"rare runs that miss the deadline of {result.claim.name}"
             reason = "a spec without `timed` can only test it" if result.timing else "its search has too many states"

@@ -59,7 +59,9 @@ def summarize_properties(protocol: Protocol, names: Collection[str], max_named: 
     errors = [name for name in names if name == FAILURE]
     derived = [name for name in names if name not in (*kinds, *STANDARD_PROPERTIES, *errors)]
     safety = [name for name in names if name not in (*liveness, *sanity, *derived, *errors)]
-    groups = {"safety": safety, "liveness": liveness}
+    # "Liveness" would suggest that the goal must be reached.
+    is_recovery = "liveness" not in own_kinds and all(kinds[name] is PropertyKind.RECOVERS for name in liveness)
+    groups = {"safety": safety, "recovery" if is_recovery else "liveness": liveness}
     counted = [f"{len(group)} {'other ' * (kind in own_kinds)}{kind}" for kind, group in groups.items() if group[1:]]
     parts = [*own, *([f"{join_words(counted)} properties"] if counted else [])]
     parts += [f"{len(sanity)} reachability properties"] if len(sanity) > 1 else []

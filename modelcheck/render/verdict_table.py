@@ -62,7 +62,7 @@ def format_differences(
 
 def _label_rows(protocol: Protocol, names: Sequence[str], own_rows: Collection[str]) -> list[str]:
     """Name or count some properties. As in the claims, runtime errors and the prover's lemmas appear only if alone."""
-    stated = {*property_names(protocol), *own_rows} - {FAILURE}
+    stated = (set(property_names(protocol)) - {FAILURE}).union(own_rows)
     shown = [name for name in names if name in stated] or names
     return summarize_properties(protocol, shown, max_named=1).split(", ")
 

@@ -1,4 +1,7 @@
-"""Collect the conditions under which a search has found that a property holds."""
+"""Collect the conditions under which a search has found that a property holds.
+
+Reports of formats 8 and 9 are compared with these words and those of `Need.describe`, so do not reword them.
+"""
 
 from collections.abc import Sequence
 

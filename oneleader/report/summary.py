@@ -10,6 +10,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.base.words import count, join_words
 from oneleader.modelcheck.render.verdict_table import format_differences
+from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.report.evidence import SOMEBODY_LEADS, Evidence
 from oneleader.report.model import ClaimStatus, Report, Text, get_kind
 from oneleader.report.wording import load_brief_wording
@@ -32,7 +33,7 @@ def summarize_report(
         table = evidence.table
         cells = tuple(cell for cell in table.cells if cell.name != SOMEBODY_LEADS)
         main = evidence.deployed.select(table.sizes)
-        yield from format_differences(replace(table, cells=cells), min(width or WIDTH, WIDTH), main)
+        yield from format_differences(replace(table, cells=cells), min(width or WIDTH, WIDTH), main, [FAILURE])
     if has_results and not is_for_author:
         yield from format_list("Assumed", (fact.text for fact in report.assumptions), width)
     yield from format_list("Lost guarantees", report.losses, width)
@@ -46,10 +47,10 @@ def summarize_report(
         yield from format_list("Deployment", [" ".join(map(wording.format, environment.advice)).rstrip(".:")], width)
         yield from (f"    {sanitize_line(line)}" for line in environment.timers)
     if is_for_author:
-        assumed = len(report.assumptions) if has_results else 0
-        omitted = {"assumption": assumed, "general limit": len(report.not_claimed) - len(gaps)}
-        counts = join_words(count(number, noun) for noun, number in omitted.items() if number)
-        yield from format_list("Also in the report", [counts], width)
+        parts = [count(len(report.assumptions), "assumption")] if has_results and report.assumptions else []
+        if general := len(report.not_claimed) - len(gaps):
+            parts.append(f"{count(general, 'limit')} that every report has")
+        yield from format_list("Also in the report", [join_words(parts)], width)
 
 
 def state_answer(report: Report) -> str:

@@ -47,7 +47,7 @@ EXCLUSIVE_CONDITIONS = dict(
         claims.ASSUMPTIONS[Guarantee.EXCLUSIVE],
         (
             "all use `exclusive`, clocks keep to `clock-drift`",
-            "work stops within `cleanup`, which a paused process may not",
+            "no leader is paused or needs longer than `cleanup` to stop its work",
         ),
         strict=True,
     )
@@ -74,7 +74,7 @@ def list_guarantee_claims(results: Sequence[GuaranteeResult], restoring: Sequenc
                 usual = claims.ASSUMPTIONS[Guarantee.REJOIN]
                 others = (f"only if {text}" for text in assumptions if text not in usual)
                 notes = f"{len(usual)} conditions: see -v", *others, *restoring
-                yield Claim(f"{nodes} rejoin safely after a lost disk", notes)
+                yield Claim(f"{nodes} keep their leaders unique when they rejoin after a lost disk", notes)
             case _:
                 assert_never(result.guarantee)
 

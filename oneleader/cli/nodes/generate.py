@@ -184,7 +184,7 @@ def print_package_summary(where: Path, spec: Path, protocol: Protocol, emitted: 
     """Print where the package was written and what was proved about it."""
     kinds = f" (process types: {', '.join(kind.name for kind in protocol.kinds)})" if len(protocol.kinds) > 1 else ""
     print_prose(f"{where}: generated from {spec}{kinds}")
-    print_prose(f"  {emitted.validation_summary}")
+    print_prose(f"  {emitted.validation_summary}; the runtime around it is only tested")
 
 
 def print_scope(protocol: Protocol, scope: PackageScope, emitted: GeneratedPackage) -> None:
