@@ -330,7 +330,8 @@ def _list_unverifiable(received: ReceivedReport, protocol: Protocol) -> Iterator
         for omitted in protocol.checks[len(received.report.checks) :]:
             yield f"the check `{omitted.name}`, which the report leaves out"
     if unfinished := received.report.unfinished:
-        yield f"{count(len(unfinished), 'further attempt')} for which the author had no time (the report claims nothing from them)"
+        attempts = count(len(unfinished), "further attempt")
+        yield f"{attempts} for which the author had no time, and on which no claim rests"
     if is_released_text(protocol.name, protocol.source):
         yield f"that it applies to this version of the built-in spec `{protocol.name}`, which has changed"
     if received.measured:
