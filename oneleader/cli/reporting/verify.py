@@ -25,7 +25,7 @@ from oneleader.cli.reporting.inputs import list_environment_flags
 from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.store.earlier_runs import disable_reuse
-from oneleader.modelcheck.base.words import count
+from oneleader.modelcheck.base.words import join_words
 from oneleader.modelcheck.decide.run_files import InvalidViolationError
 from oneleader.modelcheck.proof.trusted.certificate.consistency import is_about
 from oneleader.modelcheck.proof.trusted.runtime_models.claims import TITLES
@@ -330,8 +330,8 @@ def _list_unverifiable(received: ReceivedReport, protocol: Protocol) -> Iterator
         for omitted in protocol.checks[len(received.report.checks) :]:
             yield f"the check `{omitted.name}`, which the report leaves out"
     if unfinished := received.report.unfinished:
-        attempts = count(len(unfinished), "further attempt")
-        yield f"{attempts} for which the author had no time, and on which no claim rests"
+        names = join_words(f"`{name}`" for name in unfinished)
+        yield f"the further attempts for which the author had no time, and on which no claim rests ({names})"
     if is_released_text(protocol.name, protocol.source):
         yield f"that it applies to this version of the built-in spec `{protocol.name}`, which has changed"
     if received.measured:

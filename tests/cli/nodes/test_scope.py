@@ -202,7 +202,7 @@ def test_impossible_size_is_bad_input(nodes, tmp_path):
 def test_built_in_specs_that_skip_the_proof_are_proved(name):
     protocol = api.load(name)
     subject = remove_delay_limit(add_real_faults(protocol))
-    assert prove_sizes(subject, [], make_plain_run(1), 600.0) == {expand_size(protocol, None)}
+    assert prove_sizes(subject, [3], make_plain_run(1), 600.0) == {expand_size(protocol, None)}
 
 
 @pytest.mark.parametrize(
