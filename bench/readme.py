@@ -29,15 +29,14 @@ def _read_results(name: str) -> str:
 
 
 def _describe_data() -> str:
-    names = {file.stem for file in (ROOT / "bench/specs/application_data").glob("*.elect")}
+    names = {file.stem for file in (ROOT / "bench/specs/application_data/unseen").glob("*.elect")}
     saved = msgspec.json.decode(_read_results("answers"), type=list[answers.Cell])
     cells = [cell for cell in saved if cell.name in names and (cell.command, cell.variant) == ("check", "")]
     times = sorted(cell.wall_seconds for cell in cells if cell.answer in ("holds", "partly tested"))
-    small = sum(cell.answer == "three nodes decided" for cell in cells)
     return (
-        f"Application data, such as a log position, costs more. Of {len(cells)} such elections, `check` finishes "
-        f"{len(times)} in {times[0]:.0f} to {times[-1]:.0f} s. It stops the others after a minute. For {small} of "
-        "those, it has then decided up to three nodes, and tested larger clusters with random runs."
+        f"Application data, such as a log position, costs more. On {len(times)} of {len(cells)} such elections that it "
+        f"was not tuned on, `check` decides three nodes in {times[0]:.0f} to {times[-1]:.0f} s. It may not finish four "
+        "or five nodes within its minute."
     )
 
 
