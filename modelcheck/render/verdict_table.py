@@ -5,11 +5,12 @@ from itertools import groupby
 
 from oneleader.modelcheck.base.words import format_table
 from oneleader.modelcheck.evidence.facts import Size
-from oneleader.modelcheck.evidence.table import Table
+from oneleader.modelcheck.evidence.scopes import MIN_RECOVERING_SIZE
+from oneleader.modelcheck.evidence.table import Mark, Table
 from oneleader.modelcheck.render.columns import merge_sizes
 from oneleader.modelcheck.render.labels import summarize_properties
 from oneleader.modelcheck.semantics.properties import FAILURE, property_names
-from oneleader.spec.protocol import PropertyKind, Protocol
+from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind, Protocol
 
 NOT_CHECKED = "not checked"
 SMALLEST_DEPLOYED = 3
@@ -54,10 +55,18 @@ def format_differences(
     sizes = sorted(table.sizes, key=lambda size: size not in main)
     groups: dict[tuple[str, ...], list[str]] = {}
     for name in names:
-        cells = (table.get_cell(name, size) for size in sizes)
-        groups.setdefault(tuple(cell.mark.value if cell else NOT_CHECKED for cell in cells), []).append(name)
+        groups.setdefault(tuple(_format_mark(table, name, size) for size in sizes), []).append(name)
     rows = [(label, marks) for marks, own in groups.items() for label in _label_rows(table.protocol, own, own_rows)]
     yield from format_marks(table.protocol, sizes, rows, width)
+
+
+def _format_mark(table: Table, name: str, size: Size) -> str:
+    cell = table.get_cell(name, size)
+    if cell is None:
+        return NOT_CHECKED
+    is_liveness = any(claim.name == name and claim.kind in LIVENESS_KINDS for claim in table.protocol.properties)
+    is_general = is_liveness and None in size and cell.mark is Mark.PROVED
+    return f"{cell.mark.value} ({MIN_RECOVERING_SIZE}+)" if is_general else cell.mark.value
 
 
 def _label_rows(protocol: Protocol, names: Sequence[str], own_rows: Collection[str]) -> list[str]:

@@ -476,7 +476,7 @@ def _summarize_exclusivity(results: Sequence[GuaranteeResult]) -> str:
     for result in results:
         if result.guarantee is Guarantee.EXCLUSIVE and not result.unmet:
             nodes = f"up to {result.largest} generated nodes" if result.largest else "generated nodes"
-            return f"{nodes} have at most one leader at a time"
+            return f"{nodes} have one leader at a time under the conditions above"
     return ""
 
 

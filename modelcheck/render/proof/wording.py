@@ -72,8 +72,8 @@ def list_guarantee_claims(results: Sequence[GuaranteeResult], restoring: Sequenc
                 yield Claim(f"{nodes} have one leader at a time, if {conditions}")
             case Guarantee.REJOIN:
                 usual = claims.ASSUMPTIONS[Guarantee.REJOIN]
-                others = (f"only if {text}" for text in assumptions if text not in usual)
-                notes = f"{len(usual)} conditions: see -v", *others, *restoring
+                limit = ["the other properties are not proved after a lost disk"] if result.basis.restored else []
+                notes = f"{len(usual)} conditions: see -v", *limit, *restoring
                 yield Claim(f"{nodes} keep their leaders unique when they rejoin after a lost disk", notes)
             case _:
                 assert_never(result.guarantee)

@@ -73,9 +73,11 @@ def describe_confirmations(
             remedy = f". To let it rejoin by itself, {gap.remedy}" if gap.remedy else ""
             requested = [name for name in result.basis.restored if name not in optional] or result.basis.restored
             option = f" To take `{from_peers}` from the other nodes, pass --from-peers." if from_peers else ""
+            values = ", ".join(f"`{name}`" for name in requested)
             yield (
                 f"{place}a node that loses its disk waits for `confirm-restored`, because it is not proved that "
-                f"{gap.text}{remedy}.{option} Make sure that {describe_restoring(requested)}"
+                f"{gap.text}{remedy}.{option} Confirm only values of {values} that include everything that the node "
+                "had acknowledged. Leaders stay unique with any values, but no proof covers the other properties"
             )
 
 
