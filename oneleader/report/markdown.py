@@ -29,7 +29,7 @@ from oneleader.report.properties import group_properties
 from oneleader.report.wording import load_wording
 
 SPECIAL = re.compile(
-    r"[\\`*_\[\]<>&|~$]|:(?=\S)|(?<=www)\.|^[-+=]|(?P<number>^\d+)[.)]|(?P<call>[@#])(?=\w)", re.IGNORECASE
+    r"[\\`*_\[\]<>&|~$]|:(?=\S)|(?<=www)\.|^[-+=]|(?P<number>^\d+)[.)](?!\d)|(?P<call>[@#])(?=\w)", re.IGNORECASE
 )
 """Characters that are special anywhere or at the start of a line, and the `@` and `#` of mentions.
 

@@ -95,7 +95,9 @@ def test_markdown_report_escapes_spec_text(report: Report) -> None:
     assert "\N{RIGHT-TO-LEFT OVERRIDE}" not in made
 
 
-@pytest.mark.parametrize(("words", "shown"), [("a | b", "a &#124; b"), ("1. x", "1&#46; x"), ("- x", "&#45; x")])
+@pytest.mark.parametrize(
+    ("words", "shown"), [("a | b", "a &#124; b"), ("1. x", "1&#46; x"), ("- x", "&#45; x"), ("0.39 s", "0.39 s")]
+)
 def test_escape_text_protects_table_cells_and_lists(words: str, shown: str) -> None:
     assert escape_text(words) == shown
 
