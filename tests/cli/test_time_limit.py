@@ -224,7 +224,9 @@ def test_unfinished_upgrade_shows_the_lowest_bounds(stages):
     first = 2 * stages.count(stages[0]) + 1
     result = run_cli("upgrade", "my.elect", "my.elect", "--jobs", "1")
     assert result.returncode == 3
-    assert "rollback, within the bounds term <= 1; the time was up" in result.stdout.splitlines()[-1]
+    known, _, rest = result.stdout.splitlines()[-1].partition("; the time was up")
+    assert "rollback, within the bounds term <= 1 (checked with 2 nodes" in known
+    assert "term <= 2 is unknown" in rest
     command = " ".join(result.stdout.split()).partition("`oneleader ")[2].partition("`")[0]
     assert run_cli(*shlex.split(command)).returncode == 0
 
