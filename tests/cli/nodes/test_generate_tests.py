@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 from click.exceptions import Exit
 
+from oneleader.api.scoping import make_unchecked_scope
 from oneleader.api.vetting import Vetting
 from oneleader.cli.nodes import preflight
 from oneleader.cli.output import file_sets
@@ -103,6 +104,7 @@ def test_generated_tests_pass_for_raft(raft: Path) -> None:
 def test_generated_tests_pass_for_each_protocol(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     # `test_known_specs.py` says which specs are refused. The search for a violation does not affect these files.
     monkeypatch.setattr(preflight, "vet", lambda protocol, *_, **__: Vetting(is_safe=True))
+    monkeypatch.setattr(preflight, "establish_scope", lambda protocol, *_: make_unchecked_scope(protocol))
     spec = f"spec/protocols/{name}.elect"
     done = generate("--out", str(tmp_path / "elected"), "--with-tests", str(tmp_path / "tests"), spec=spec)
     assert done.returncode == DONE
