@@ -63,3 +63,9 @@ def test_compact_table_lists_sizes_with_gaps_in_one_heading():
     heading, row = format_differences(merge(*cells), 80)
     assert "3, 5 and 7 nodes" in heading
     assert row.split() == ["s", "checked", "unknown"]
+
+
+def test_compact_table_says_that_a_general_recovery_proof_needs_two_nodes():
+    cells = Cell("s", ANY, Mark.PROVED), Cell("r", ANY, Mark.PROVED), Cell("r", (1,), Mark.CHECKED)
+    _, *rows = format_differences(merge(*cells), 80)
+    assert {row.split()[0]: "(2+)" in row for row in rows} == {"s": False, "r": True}
