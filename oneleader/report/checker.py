@@ -28,6 +28,7 @@ from oneleader.modelcheck.proof.trusted.recovery.schedule import RecoveryProof
 from oneleader.modelcheck.render.summary import describe_passed_size
 from oneleader.modelcheck.replay.run import add_aftermath
 from oneleader.modelcheck.search.advice.coverage_gaps import judge_coverage
+from oneleader.modelcheck.search.advice.leader_change import cover_leader_change
 from oneleader.modelcheck.search.advice.premises import add_unmet_premises
 from oneleader.modelcheck.search.known_specs import is_known_to_pass
 from oneleader.modelcheck.search.models import describe_sizes
@@ -43,7 +44,10 @@ from oneleader.report.evidence import add_leader_witness
 from oneleader.report.model import StepDuration
 from oneleader.report.scope import Scope
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Check, Property, Protocol
+from oneleader.spec.protocol import Check, Property, Protocol, Row
+
+RAISED_CHECK = "change of leader"
+"""The name under which the time limit notes the search of raised bounds. No declared check has a space in its name."""
 
 
 @immutable
@@ -138,6 +142,29 @@ class Checker:
             self.verdicts.append(verdict)
             if is_strict and self.is_violated:
                 return
+
+    def cover_leader_change(self, checks: Sequence[Check], proofs: Sequence[Proved]) -> None:
+        """Raise the bounds of the checks that have run, unless they contain a change of leader."""
+        if self.is_violated or not (self.scope.covers_leader_change() and self.run.budgets.tests_randomly):
+            return
+        own = [check for check in checks if any(verdict.check == check.name for verdict in self.verdicts)]
+        last = cover_leader_change(
+            self.verdicts, own, self._options, may_raise=True, search=self._search_raised_row, proofs=proofs
+        )
+        if last.reason != self.verdicts[-1].reason:
+            self._announce(last)
+        self.verdicts[-1] = last
+
+    def _search_raised_row(self, protocol: Protocol, row: Row) -> Verdict:
+        check = Check(RAISED_CHECK, (row,))
+        with defer_checks(self.run.labelled(check.name)) as run:
+            request = Request(protocol, (check,), self._options, reuses_searches=False, listener=self._listener)
+            inquiry = Inquiry(request, open_ledger(self.protocol, run))
+            inquiry.follow(plan_repeatable_check(self.time_limit, is_thorough=self.scope.is_thorough), run)
+            (verdict,) = inquiry.verdicts
+            raise_if_interrupted(verdict)
+            wait_for_checks(run)
+        return verdict
 
     def test_premises(self) -> None:
         """Look for a property that holds only because its premise is never true, if all checks have run."""

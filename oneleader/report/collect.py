@@ -153,6 +153,8 @@ def collect_inputs(
         has_counterexample=violation is not None or is_unsafe,
     ):
         checker.run_checks(others, *((proofs, recovery) if scope.is_strict() else ()))
+    if violation is None:
+        checker.cover_leader_change(checks, proofs)
     checker.test_premises()
     needed: dict[str, Mapping[str, ClauseJustification]] = {}
     if certified is not None:

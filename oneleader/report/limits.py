@@ -12,6 +12,7 @@ from oneleader.modelcheck.liveness.results import BoundedResponseResult, StaysRe
 from oneleader.modelcheck.proof.trusted.recovery.claims import ELECTION_CLAIMS
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import Guarantee
 from oneleader.modelcheck.render.labels import name_property
+from oneleader.modelcheck.search.advice.leader_change import NO_SECOND_LEADER
 from oneleader.modelcheck.search.verdict import (
     Exploration,
     collect_full_links,
@@ -58,6 +59,7 @@ def list_exclusions(evidence: Evidence) -> tuple[Statement, ...]:
     return (
         *_disclaim_proofs(evidence),
         *_disclaim_sizes(evidence),
+        *_disclaim_leader_change(evidence),
         *_disclaim_exclusivity(evidence),
         *_disclaim_liveness(evidence),
         *_disclaim_faults(evidence),
@@ -96,6 +98,11 @@ def _disclaim_sizes(evidence: Evidence) -> Iterator[Statement]:
         rest = [state("count.other_properties", count=len(others))] if len(others) > 2 else others
         properties = join_statements("and", [first, *rest])
         yield state("not_claimed.property_sizes", properties=properties, sizes=describe_sizes(evidence.protocol, sizes))
+
+
+def _disclaim_leader_change(evidence: Evidence) -> Iterator[Statement]:
+    if any(NO_SECOND_LEADER in search.remarks for verdict in evidence.verdicts for search in verdict.explorations):
+        yield state("not_claimed.leader_change")
 
 
 def _disclaim_exclusivity(evidence: Evidence) -> Iterator[Statement]:

@@ -27,6 +27,10 @@ class Scope:
         """Return whether the proof replaces searches of every check, and large sizes need no liveness result."""
         return True
 
+    def covers_leader_change(self) -> bool:
+        """Return whether bounds that exclude every second leader are raised."""
+        return True
+
     def prefers_deployed_sizes(self) -> bool:
         """Return whether the deployed sizes decide the grade of a property, and the size of the failover time."""
         return True

@@ -4,7 +4,8 @@ If no two different processes lead within the bounds, every property about two l
 searches of the verdict are not given this goal, because its history would weaken their reductions.
 """
 
-from collections.abc import Iterator, Sequence
+import math
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -16,6 +17,8 @@ from oneleader.modelcheck.base.run import OutOfTimeError
 from oneleader.modelcheck.base.store.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.store.result_cache import NO_CACHE
 from oneleader.modelcheck.base.words import join_words
+from oneleader.modelcheck.evidence.facts import Proved
+from oneleader.modelcheck.evidence.scopes import proves_size
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.timely.second_leader import find_second_leader
 from oneleader.modelcheck.native.errors import NATIVE_ERRORS
@@ -30,7 +33,7 @@ from oneleader.modelcheck.search.random_runs.walk_plan import WalkTarget, raise_
 from oneleader.modelcheck.search.random_runs.walks import can_walk, fit_row, recall_or_walk, repeat_violation
 from oneleader.modelcheck.search.reuse import recall_or_compute
 from oneleader.modelcheck.search.schedule.checks import run_check
-from oneleader.modelcheck.search.verdict import Exploration, Verdict
+from oneleader.modelcheck.search.verdict import Coverage, Exploration, Verdict
 from oneleader.modelcheck.semantics.model import Model, Step
 from oneleader.modelcheck.semantics.properties import list_checked_properties
 from oneleader.spec.diagnostics import SpecError
@@ -44,6 +47,8 @@ MAX_ROWS = 3
 NOT_REPEATED = (*LIVENESS_KINDS, PropertyKind.REACHABLE)
 """The search of a liveness property raises its own bounds, and the others already have their witnesses."""
 NO_SECOND_LEADER = "No tested run has a second leader, even with higher bounds, so no change of leader was checked."
+WHOLE_COVERAGE = Coverage(taken=0, total=0, missing=(), unwitnessed=(), complete=True)
+"""The raised bounds need not reach any line of the spec, because the declared checks answer for that."""
 
 
 class HigherBounds(NamedTuple):
@@ -53,40 +58,101 @@ class HigherBounds(NamedTuple):
     raised: Row
 
 
+type SafetySearch = Callable[[Protocol, Row], Verdict]
+"""Decides the properties of a spec within one row."""
+
+
+class LeaderChange(NamedTuple):
+    """What a command has to add to its result. It is empty if the searches already contain a change of leader.
+
+    Attributes:
+        raised: The row in which the `searches` have looked for a violation of safety.
+        problem: Why the answer is unknown, or an empty string.
+    """
+
+    remark: str = ""
+    raised: Row | None = None
+    searches: tuple[Exploration, ...] = ()
+    problem: str = ""
+
+
 def cover_leader_change(
-    verdicts: Sequence[Verdict], checks: Sequence[Check], options: Options, *, may_raise: bool, model_seconds: float
+    verdicts: Sequence[Verdict],
+    checks: Sequence[Check],
+    options: Options,
+    *,
+    may_raise: bool,
+    model_seconds: float = math.inf,
+    search: SafetySearch | None = None,
+    proofs: Sequence[Proved] = (),
 ) -> Verdict:
-    """Return the last of some verdicts that hold, with any further searches or remark. Raises KeyboardInterrupt."""
+    """Return the last of some verdicts without a violation, with any further searches. Raises KeyboardInterrupt."""
     last = verdicts[-1]
-    protocol = last.protocol
-    searches = [search for verdict in verdicts for search in verdict.explorations if _may_show_change(search.model)]
-    if not searches:
-        return last
+    safe = [item for verdict in verdicts for item in verdict.explorations if item.is_safe]
+    bounded: list[Model] = []
+    proved: list[Model] = []
+    for item in safe:
+        is_proved = item.is_proved or proves_size(last.protocol, proofs, item.model.sizes)
+        (proved if is_proved else bounded).append(item.model)
+    search = search or partial(search_safety, options=options, model_seconds=model_seconds)
+    change = seek_leader_change(last.protocol, checks, bounded, proved, options, search if may_raise else None)
+    if change.remark:
+        last = _add_remark(last, change.remark)
+    last = replace(last, explorations=(*last.explorations, *change.searches))
+    if any(item.answer is Answer.VIOLATED for item in change.searches):
+        return replace(last, answer=Answer.VIOLATED, reason=combine_answers([*change.searches], last.coverage)[1])
+    if change.problem:
+        return replace(last, answer=Answer.UNKNOWN, reason=change.problem)
+    if change.searches and last.answer is Answer.HOLDS:
+        answer, reason = combine_answers([*last.explorations], last.coverage)
+        return replace(last, answer=answer, reason=reason)
+    return last
+
+
+def seek_leader_change(
+    protocol: Protocol,
+    checks: Sequence[Check],
+    bounded: Sequence[Model],
+    proved: Sequence[Model],
+    options: Options,
+    search: SafetySearch | None,
+) -> LeaderChange:
+    """Examine the models that were found safe, within the bounds of the `checks` or by a proof.
+
+    Without a `search`, the user has chosen the bounds, and higher ones are only named. Raises KeyboardInterrupt.
+    """
     # A proof has no bounds, but it covers only its own sizes.
-    bounded = [search for search in searches if not search.is_proved]
-    options = replace(options, checkpoint_directory=None)
+    bounded = list(filter(_may_show_change, bounded))
+    proved = list(filter(_may_show_change, proved))
+    if not (bounded or proved):
+        return LeaderChange()
     run = replace(options.run, cache=NO_CACHE).labelled("checking that the leader changes within the bounds")
+    options = replace(options, checkpoint_directory=None).with_run(run)
     try:
-        found = find_bounds(protocol, checks, [search.model for search in bounded or searches], options.with_run(run))
+        found = find_bounds(protocol, checks, bounded or proved, options)
     except OutOfTimeError:
-        if not bounded:
-            return last
-        return replace(last, answer=Answer.UNKNOWN, reason="the search for a change of leader did not finish")
+        return LeaderChange(problem="the search for a change of leader did not finish" if bounded else "")
     if found is False:  # The remark is about all sizes, so it needs all of them to have been tried.
-        return last if 0 < len(bounded) < len(searches) else _add_remark(last, NO_SECOND_LEADER)
+        return LeaderChange("" if bounded and proved else NO_SECOND_LEADER)
     if found is True or not bounded:
-        return last
+        return LeaderChange()
     higher = _describe_raised_bounds(found)
-    if not may_raise:
-        return _add_remark(last, f"No run was found within the bounds that has a second leader. It needs {higher}.")
-    names = {claim.name for search in searches for claim in search.model.protocol.properties}
+    if search is None:
+        return LeaderChange(f"No run was found within the bounds that has a second leader. It needs {higher}.")
+    names = {claim.name for model in (*bounded, *proved) for claim in model.protocol.properties}
     claims = (claim for claim in protocol.properties if claim.name in names and claim.kind not in NOT_REPEATED)
-    added = _search_safety(replace(protocol, properties=tuple(claims)), found.raised, options, model_seconds)
-    answer, reason = combine_answers([*last.explorations, *added], last.coverage)
-    if answer is Answer.UNKNOWN:
-        reason = f"a second leader needs {higher}, and that search did not finish: {reason}"
-    last = _add_remark(last, f"A second leader needs {higher}, so safety was also searched within those bounds.")
-    return replace(last, explorations=(*last.explorations, *added), answer=answer, reason=reason)
+    verdict = search(replace(protocol, properties=tuple(claims)), found.raised)
+    added = [*verdict.explorations, *map(report_unstarted, verdict.skipped_models)]
+    answer, reason = combine_answers(added, WHOLE_COVERAGE)
+    problem = f"a second leader needs {higher}, and that search did not finish: {reason}"
+    remark = f"A second leader needs {higher}, so safety was also searched within those bounds."
+    return LeaderChange(remark, found.raised, tuple(added), problem if answer is Answer.UNKNOWN else "")
+
+
+def search_safety(protocol: Protocol, row: Row, options: Options, model_seconds: float) -> Verdict:
+    """Search the raised bounds with the methods of `check`, and leave the user's checkpoints alone."""
+    options = replace(options, checkpoint_directory=None)
+    return run_check(protocol, Check("", (row,)), options, reuse=is_reuse_enabled(), model_seconds=model_seconds)
 
 
 def find_bounds(
@@ -174,11 +240,6 @@ def _search(model: Model, options: Options) -> bool:
     options.run.check()
     hits = () if result is None or result.outcome is None else result.outcome.violations
     return any(hit.checked.declared is not None for hit in hits)
-
-
-def _search_safety(protocol: Protocol, row: Row, options: Options, model_seconds: float) -> list[Exploration]:
-    verdict = run_check(protocol, Check("", (row,)), options, reuse=is_reuse_enabled(), model_seconds=model_seconds)
-    return [*verdict.explorations, *map(report_unstarted, verdict.skipped_models)]
 
 
 def _describe_raised_bounds(found: HigherBounds) -> str:

@@ -62,6 +62,9 @@ class StatedScope(Scope):
     def proves_first(self) -> bool:
         return self.stored.format >= FIRST_FORMAT_WITH_FINDINGS
 
+    def covers_leader_change(self) -> bool:
+        return "not_claimed.leader_change" in self.wording.phrases
+
     def prefers_deployed_sizes(self) -> bool:
         return self.stored.format >= FIRST_FORMAT_WITH_FINDINGS
 
