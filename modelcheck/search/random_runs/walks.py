@@ -238,10 +238,13 @@ def fit_violation(
     name = "deeper"
     while any(check.name == name for check in protocol.checks):
         name += "_still"
-    within = ", ".join(
-        (describe_cluster(protocol, row.sizes[0]), *format_restrictions(protocol, _name_fields(protocol, row)))
-    )
-    return WalkViolation(outcome, trace, name, within)
+    return WalkViolation(outcome, trace, name, describe_row(protocol, row))
+
+
+def describe_row(protocol: Protocol, row: Row) -> str:
+    """Return a row with one size as the text of a check."""
+    restrictions = format_restrictions(protocol, _name_fields(protocol, row))
+    return ", ".join((describe_cluster(protocol, row.sizes[0]), *restrictions))
 
 
 def fit_row(protocol: Protocol, target: WalkTarget, repeat: Callable[[Model], Trace | None]) -> tuple[Row, Trace]:

@@ -66,7 +66,7 @@ def list_warnings(comparison: Comparison, *, merges_sizes: bool = False) -> list
         unmeasured.setdefault(size.problem, []).append(format_size(comparison.protocol, size))
     return [
         *([CONTINUATION] if comparison.is_out_of_time else []),
-        *filter(None, [comparison.check_problem]),
+        *filter(None, [comparison.check_problem, comparison.leader_change]),
         *_name_sizes(comparison, merges_sizes=merges_sizes),
         *_describe_open_deadlines(comparison),
         *(

@@ -240,6 +240,10 @@ class Comparison:
     handovers: tuple[tuple[Model, Handover], ...] = ()
     """The time without a leader after each input that can end a leadership."""
     open_deadlines: tuple[OpenDeadline, ...] = ()
+    leader_change: str = ""
+    """A remark if the bounds of the sizes contain no change of leader."""
+    unfinished: tuple[Open, ...] = ()
+    """What keeps the answer unknown although every size has one."""
 
     @property
     def is_violated(self) -> bool:

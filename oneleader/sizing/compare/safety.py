@@ -22,6 +22,7 @@ from oneleader.modelcheck.search.options import EngineOptions, Options, build_de
 from oneleader.modelcheck.search.questions import plan_models
 from oneleader.modelcheck.search.random_runs.walk_plan import WalkScope
 from oneleader.modelcheck.search.verdict import Exploration
+from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import drop_liveness
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.sizing.compare.check_results import (
@@ -59,7 +60,6 @@ def add_safety(
     row = replace(row, sizes=(sizes,))
     choice = EngineOptions(reduced_after=CHECK_THRESHOLD_STATES, over_approximates=floods)
     reducing = replace(options, choice=choice, checkpoint_directory=None)
-    other_restrictions = format_restrictions(protocol, replace(row, bounds=(), channel=None))
     if widest is None or widest.steps is None:
         for lower in _list_rising_rows(protocol, row):
             searches = _search(protocol, lower, reducing, must_finish=True)
@@ -69,8 +69,7 @@ def add_safety(
                 break
             if searches[-1].answer is Answer.VIOLATED:
                 return _report_violation(facts, searches[-1])
-            described = ", ".join((describe_bounds(searches[0].model), *other_restrictions))
-            scope = SafetyScope("" if lower == row else described)
+            scope = SafetyScope("" if lower == row else _describe_lower_row(protocol, row, searches[0].model))
             facts += state_safety(protocol, sizes, scope)
             if widest in (None, scope):
                 break
@@ -145,6 +144,19 @@ def try_other_founders(facts: Facts, protocol: Protocol, row: Row, sizes: tuple[
         if last.answer is Answer.VIOLATED:
             return _report_violation(facts, replace(last, reason=f"{last.reason}, with {describe_sizes(last.model)}"))
     return facts
+
+
+def find_searched_row(protocol: Protocol, row: Row, scope: SafetyScope) -> Row:
+    """Return the bounds within which `add_safety` has reached a scope. The `row` must have one size."""
+    for lower in _list_rising_rows(protocol, row) if scope.lower_bounds else ():
+        models = plan_models(drop_liveness(protocol), Check("compare", (lower,)), Options())
+        if any(_describe_lower_row(protocol, row, model) == scope.lower_bounds for model in models):
+            return lower
+    return row
+
+
+def _describe_lower_row(protocol: Protocol, row: Row, model: Model) -> str:
+    return ", ".join((describe_bounds(model), *format_restrictions(protocol, replace(row, bounds=(), channel=None))))
 
 
 def _list_rising_rows(protocol: Protocol, row: Row) -> Iterator[Row]:
