@@ -31,7 +31,7 @@ def collect_facts(comparison: Comparison) -> Ledger:
     protocol, bounds = comparison.protocol, comparison.assumptions.within
     checked = (fact for size in comparison.all_sizes for fact in _state_properties(size, bounds))
     elections = (_judge_elections(comparison, column) for column in list_columns(comparison))
-    return Ledger(protocol, (*checked, *elections, *comparison.failed_check))
+    return Ledger(protocol, (*checked, *elections, *comparison.failed_check, *comparison.unfinished))
 
 
 def _state_properties(size: SizeResult, bounds: str) -> Iterator[Fact]:
