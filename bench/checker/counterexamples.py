@@ -2,8 +2,8 @@
 
 A liveness bug names its fix in a comment. Both are checked, and the fix must show no run. A bug in
 `held_out_bugs`, or in a folder whose name ends in `outages` or `events`, also counts if `check` names a slow recovery
-or hand-over, endless messages, broken links or a needless election that the fix does not have. A bug with the comment
-`# Violates:` is a safety bug, and counts only by its run.
+or hand-over, a long wait after an ordinary event, endless messages, broken links or a needless election that the fix
+does not have. A bug with the comment `# Violates:` is a safety bug, and counts only by its run.
 """
 
 import argparse
@@ -35,6 +35,8 @@ SYMPTOMS = {
     "answer each other": "endless messages",
     "if links stay broken": "broken links",
     "better than a crash": "slow hand-over",
+    "nobody takes over in": "stuck hand-over",
+    "a long wait follows": "long wait",
 }
 NEEDLESS_ELECTIONS = {
     "deposed if one message": "lost message",

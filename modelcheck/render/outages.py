@@ -3,11 +3,16 @@
 from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.base.words import count, join_words
-from oneleader.modelcheck.liveness.results import Handover, TimelyResult
+from oneleader.modelcheck.liveness.results import Handover, Occasion, SlowEvent, TimelyResult
 from oneleader.modelcheck.render.labels import quote_description
 from oneleader.modelcheck.render.needless_elections import describe_needless_elections, describe_occasion
 from oneleader.modelcheck.search.models import describe_sizes
-from oneleader.modelcheck.search.needless_elections import select_deposing, select_handovers, sum_needless_elections
+from oneleader.modelcheck.search.needless_elections import (
+    select_deposing,
+    select_handovers,
+    select_slow_events,
+    sum_needless_elections,
+)
 from oneleader.modelcheck.search.outage_figures import (
     OutageFigures,
     list_broken_links,
@@ -23,6 +28,18 @@ SAME_TIME = 0.9
 """The share of a measured time from which another one is not noticeably shorter."""
 LONG_WAIT = 1.25
 """By how much a failover must exceed its election for the lease to be named as the cause."""
+OCCASIONS = {
+    Occasion.FOLLOWER_RETURN: "a follower returns from a long downtime",
+    Occasion.LEADER_RESTART: "the leader restarts",
+    Occasion.LEADER_RETURN: "a former leader returns from a long downtime",
+    Occasion.SERVICE_RETURN: "a process of another type returns from a long downtime",
+    Occasion.FOLLOWER_ISOLATION: "a follower has been cut off for a while",
+    Occasion.LEADER_ISOLATION: "the leader has been cut off for a while",
+    Occasion.INPUT: "`{0}` is called",
+    Occasion.REPEATED_INPUT: "`{0}` is called several times in a row",
+    Occasion.HANDOVER_AFTER_RESTART: "`{0}` is called just after a follower's restart",
+    Occasion.HANDOVER_AFTER_INPUT: "`{0}` is called just after `{1}`",
+}
 
 
 def format_time(milliseconds: int) -> str:
@@ -62,6 +79,8 @@ def describe_outages(results: Sequence[TimelyResult]) -> Iterator[str]:
             )
     for model, handover in select_handovers(results):
         yield from _describe_handover(model, handover)
+    for model, event in select_slow_events(results):
+        yield from _describe_slow_event(model, event)
 
 
 def summarize_handover(handover: Handover) -> str:
@@ -85,6 +104,16 @@ def _describe_handover(model: Model, handover: Handover) -> Iterator[str]:
     yield from (f"- {line}" for line in handover.example)
 
 
+def _describe_slow_event(model: Model, event: SlowEvent) -> Iterator[str]:
+    occasion = OCCASIONS[event.occasion].format(*event.inputs)
+    effect = f"{quote_description(model.protocol, event.goal) or event.goal} is false" if event.goal else "nobody leads"
+    cause = f", until the timer `{event.timer}` has fired" if event.timer else ""
+    share = f"{event.slow} of {count(event.runs, 'run')} with {describe_sizes(model)}"
+    time = format_time(event.milliseconds)
+    yield f"a long wait follows if {occasion}: {effect} for {time}{cause}, in {share} (tested). For example:"
+    yield from (f"- {line}" for line in event.example)
+
+
 def _describe_times(subject: str, figures: OutageFigures, failover: int | None = None) -> str:
     pace = figures.slowest.model.pace
     tested = f"tested with round trips of {pace.describe_round_trip()}" if pace.delays else "tested"
@@ -102,6 +131,8 @@ def list_noteworthy(results: Sequence[TimelyResult]) -> dict[str, str]:
     lines |= {describe_occasion(item.count): "\n".join(describe_needless_elections(item)) for item in deposing}
     handovers = ((model, handover) for model, handover in select_handovers(results) if handover.is_slow)
     lines |= {f"`{handover.input}`": "\n".join(_describe_handover(model, handover)) for model, handover in handovers}
+    for model, event in select_slow_events(results):
+        lines[f"wait for {event.goal}, {event.timer}"] = "\n".join(_describe_slow_event(model, event))
     return lines | {line: line for line in (*warn_of_endless_messages(results), *remark_on_broken_links(results))}
 
 

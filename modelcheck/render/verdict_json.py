@@ -12,6 +12,7 @@ from oneleader.modelcheck.liveness.results import (
     LeadsToResult,
     LivenessResult,
     RecoversResult,
+    SlowEvent,
     StaysResult,
     TimelyResult,
 )
@@ -42,6 +43,7 @@ from oneleader.modelcheck.render.verdict_schema import (
     Recovers,
     SampledPart,
     Search,
+    SlowEventPart,
     StallPart,
     Stays,
     StoppedBy,
@@ -54,7 +56,12 @@ from oneleader.modelcheck.render.verdict_schema import (
 from oneleader.modelcheck.replay.trace_writer import trace_to_json
 from oneleader.modelcheck.search.advice.iterative_bounds import DeepeningResult
 from oneleader.modelcheck.search.models import describe_sizes
-from oneleader.modelcheck.search.needless_elections import NeedlessElections, select_handovers, sum_needless_elections
+from oneleader.modelcheck.search.needless_elections import (
+    NeedlessElections,
+    select_handovers,
+    select_slow_events,
+    sum_needless_elections,
+)
 from oneleader.modelcheck.search.outage_figures import (
     OutageFigures,
     count_given_up,
@@ -124,6 +131,7 @@ def verdict_to_json(
             outages=list(map(_convert_outages, summarize_outages(timely))) or UNSET,
             needless_elections=list(map(_convert_needless_elections, sum_needless_elections(timely))) or UNSET,
             handovers=[convert_handover(*pair) for pair in select_handovers(timely)] or UNSET,
+            slow_events=[_convert_slow_event(*pair) for pair in select_slow_events(timely)] or UNSET,
             given_up_runs=count_given_up(timely) or UNSET,
             endless_messages=list(list_endless_messages(timely)) or UNSET,
             broken_links=list(map(_convert_broken_links, list_broken_links(timely))) or UNSET,
@@ -163,6 +171,20 @@ def convert_handover(model: Model, handover: Handover) -> HandoverPart:
     sizes, explanation = dict(zip(model.kinds, model.sizes, strict=True)), list(handover.example) or UNSET
     figures = handover.typical, handover.runs, handover.stuck, handover.crash
     return HandoverPart(handover.input, sizes, *figures, explanation)
+
+
+def _convert_slow_event(model: Model, event: SlowEvent) -> SlowEventPart:
+    return SlowEventPart(
+        event=event.occasion.value,
+        inputs=list(event.inputs),
+        sizes=dict(zip(model.kinds, model.sizes, strict=True)),
+        goal=event.goal or None,
+        typical_ms=event.milliseconds,
+        slow=event.slow,
+        runs=event.runs,
+        timer=event.timer or None,
+        explanation=list(event.example),
+    )
 
 
 def _convert_broken_links(result: TimelyResult) -> BrokenLinksPart:

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Sequence
 
-from oneleader.modelcheck.liveness.results import Disturbance, DisturbanceCount, Handover, TimelyResult
+from oneleader.modelcheck.liveness.results import Disturbance, DisturbanceCount, Handover, SlowEvent, TimelyResult
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.immutable import immutable
 
@@ -65,4 +65,13 @@ def select_handovers(results: Iterable[TimelyResult]) -> list[tuple[Model, Hando
     for result in results:
         for handover in result.handovers:
             found.setdefault((handover.input, handover.is_slow), (result.model, handover))
+    return list(found.values())
+
+
+def select_slow_events(results: Iterable[TimelyResult]) -> list[tuple[Model, SlowEvent]]:
+    """Return the first event that makes each goal wait for each timer. Further ones would repeat its cause."""
+    found: dict[tuple[str, str], tuple[Model, SlowEvent]] = {}
+    for result in results:
+        for event in result.slow_events:
+            found.setdefault((event.goal, event.timer), (result.model, event))
     return list(found.values())

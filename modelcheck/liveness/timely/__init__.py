@@ -11,5 +11,5 @@ walk with faults, and test whether long runs without faults recover from its sta
 unaligned timers, and reads their clock. That yields the times of the outages, the stalls that lucky runs escape,
 endless messages, and the test of a deadline. `disturbances` counts the needless elections of a settled cluster in an
 `experiment`, and `restarts` tests a `stays` against one of those disturbances. `handovers` measures the time without a
-leader after a call of an input.
+leader after a call of an input, and `slow_events` finds the ordinary events that a long wait follows.
 """

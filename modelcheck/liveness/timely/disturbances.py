@@ -7,6 +7,7 @@ from functools import partial
 from random import Random
 from typing import NamedTuple, assert_never
 
+from oneleader.modelcheck.base.budgets import SMALL_SIZE
 from oneleader.modelcheck.liveness.results import Disturbance, DisturbanceCount, TimelyResult
 from oneleader.modelcheck.liveness.timely.cluster import Cluster, UndecidedRunError
 from oneleader.modelcheck.liveness.timely.disturbed_runs import DisturbedRun
@@ -19,6 +20,7 @@ from oneleader.modelcheck.liveness.timely.experiment import (
     prepare_experiment,
 )
 from oneleader.modelcheck.liveness.timely.handovers import measure_handovers
+from oneleader.modelcheck.liveness.timely.slow_events import find_slow_events
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.spec.protocol import FaultKind
 
@@ -59,9 +61,12 @@ FAULTS = {
 def disturb_settled_cluster(
     result: TimelyResult, cluster: Cluster, steps: int, check_stop: Callable[[], None], seed: int
 ) -> TimelyResult:
-    """Add the needless elections and the hand-overs of a model to one of its results."""
+    """Add the needless elections, the hand-overs and the slow events of a model to one of its results."""
     counts = count_needless_elections(cluster, steps, check_stop, seed)
-    return replace(result, disturbances=counts, handovers=measure_handovers(cluster, check_stop))
+    handovers = measure_handovers(cluster, check_stop)
+    is_small = max(cluster.model.sizes) <= SMALL_SIZE  # Such a wait rarely depends on the size.
+    slow_events = find_slow_events(cluster, handovers, steps, check_stop) if is_small else ()
+    return replace(result, disturbances=counts, handovers=handovers, slow_events=slow_events)
 
 
 def count_needless_elections(

@@ -135,6 +135,8 @@ class DisturbedRun(DelayedRun):
         if self._is_doomed is not None and (lost := next(filter(self._is_doomed, deliveries), None)) is not None:
             self._is_doomed = None
             self.has_lost_message = True
+            if self.on_loss is not None:
+                self.on_loss(lost)
             deliveries = [event for event in deliveries if event != lost]
         if self._muted is not None:
             links = self.cluster.links

@@ -54,6 +54,7 @@ class Run:
         timeouts: The number of timers that have fired so far.
         changes: The number of steps so far that have changed a local state.
         on_step: Receives each event before its effect is applied.
+        on_loss: Receives each delivery that will never happen.
         log: Receives the steps, as the reference semantics names them.
         skipped: The milliseconds by which idle timers have been advanced.
         unread_count: The number of messages that were sent to a crashed process or over a cut link.
@@ -70,6 +71,7 @@ class Run:
         self.changes = 0
         self.has_endless_burst = False
         self.on_step: Callable[[int, Effect], None] | None = None
+        self.on_loss: Callable[[int], None] | None = None
         self.last_effect: Effect | None = None
         self.log: list[Step] | None = None
         self.skipped = 0.0
@@ -167,6 +169,8 @@ class Run:
         links = self.cluster.links
         if not self._is_up[self.cluster.actors[event]] or links[event] in self.cut:
             self.unread_count += 1
+            if self.on_loss is not None:
+                self.on_loss(event)
             return
         is_behind = self._is_ordered and any(links[other] == links[event] for other in self.deferred)
         if is_behind or not self.take(event):
@@ -275,7 +279,8 @@ class DelayedRun(Run):
         """Return a copy that goes on with other random numbers, and that nothing observes."""
         other = copy(self)
         vars(other).update({name: copy(part) for name, part in vars(self).items() if isinstance(part, list | dict)})
-        other.random, other.on_step, other.log = rng.random, None, None
+        other.random = rng.random
+        other.on_step = other.on_loss = other.log = None
         return other
 
     def advance(self, max_ticks: float = math.inf) -> bool:

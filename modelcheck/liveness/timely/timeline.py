@@ -1,7 +1,7 @@
 """Record a disturbed run, and select the steps that explain why it has deposed a leader."""
 
 from collections import defaultdict, deque
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 
 from oneleader.modelcheck.liveness.timely.cluster import STARTS, Effect
 from oneleader.modelcheck.liveness.timely.explanation import Occurrence, describe_occurrence
@@ -23,8 +23,11 @@ class Timeline:
         self._steps: list[tuple[float, int, int, Effect]] = []
         self._marks: list[tuple[int, float, str]] = []
         self._kept: list[int] = []
+        self._awaited: int | None = None
         self._calm = self._watched = 0
+        self._losses = defaultdict[int, list[int]](list)
         run.on_step = self._note
+        run.on_loss = lambda event: self._losses[len(self._steps)].append(event)
 
     def __len__(self) -> int:
         return len(self._steps)
@@ -46,6 +49,25 @@ class Timeline:
         """Look for the cause among the steps that follow, and among the messages that are already under way."""
         self._watched = len(self._steps)
 
+    def keep_longest_timeout(self, since: float, timers: Container[tuple[str, str]]) -> str:
+        """Return the longest of some timers that has had an effect since a moment, and show that step if there is one.
+
+        Each of the `timers` is the type of its process with its name.
+        """
+        cluster = self._cluster
+        durations = {timer.event: timer.longest for timer in cluster.timers}
+        timeouts = [
+            (durations[event], position, cluster.steps[event].name)
+            for position, (time, event, before, effect) in enumerate(self._steps)
+            if time >= since and event in durations and (effect.deliveries or effect.local != before)
+            if (cluster.owners[before].kind, cluster.steps[event].name) in timers
+        ]
+        if not timeouts:
+            return ""
+        _, self._awaited, name = max(timeouts)
+        self._kept.append(self._awaited)
+        return name
+
     def explain(self, ending: str) -> tuple[str, ...]:
         """Describe the chain of messages that leads to the last step, the late messages and the unusual changes."""
         senders, origin = self._match_senders(), self._marks[0][1]
@@ -60,7 +82,7 @@ class Timeline:
         shown.update(self._kept)
         entries = [(position - 0.5, time, text) for position, time, text in self._marks]
         for position in (position for position in shown if not self._is_restart(position)):
-            text = self._describe(position, senders.get(position), is_first=position == chain[0])
+            text = self._describe(position, senders.get(position), is_first=position in (chain[0], self._awaited))
             entries.append((position, self._steps[position][0], text))
         entries.sort(key=lambda entry: entry[:2])
         return (*(f"{_show_moment(time - origin)}, {text}" for _, time, text in entries), ending)
@@ -79,6 +101,9 @@ class Timeline:
             if self._is_restart(position):
                 for lost in [other for other in pending if actors[other] == actors[event]]:
                     del pending[lost]
+            for lost in self._losses.get(position, ()):
+                if pending[lost]:
+                    pending[lost].popleft()
             if pending[event]:
                 senders[position] = pending[event].popleft()
             for delivery in effect.deliveries:
