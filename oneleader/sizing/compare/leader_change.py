@@ -41,7 +41,7 @@ def add_leader_change(comparison: Comparison, request: Request, run: RunContext,
             row = row if has_proof else find_searched_row(protocol, row, size.safety)
             bounded += build_size_models(protocol, row, size.sizes, Options())
         rows.append(row)
-    seconds = math.inf if request.seconds else budgets.COMPARISON_CHECK_SECONDS
+    seconds = math.inf if request.seconds else budgets.COMPARISON_LEADER_CHANGE_SECONDS
     search = partial(search_safety, options=options, model_seconds=seconds) if may_raise else None
     unhurried = options.with_run(options.run.without_deadline())  # The walks have a fixed number of steps.
     change = seek_leader_change(protocol, [Check("compare", tuple(rows))], bounded, proved, unhurried, search)
