@@ -12,7 +12,13 @@ from oneleader.modelcheck.evidence.outcome import bound_omission_probability, de
 from oneleader.modelcheck.evidence.scopes import includes_size
 from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.liveness.counterexamples.violations import describe_network_assumption
-from oneleader.modelcheck.liveness.results import BoundedResponseResult, LeadsToResult, RecoversResult, StaysResult
+from oneleader.modelcheck.liveness.results import (
+    BoundedResponseResult,
+    LeadsToResult,
+    Reason,
+    RecoversResult,
+    StaysResult,
+)
 from oneleader.modelcheck.proof.trusted.certificate.phrases import describe_network, time_to_json
 from oneleader.modelcheck.render.columns import (
     Columns,
@@ -183,6 +189,8 @@ def list_gaps(
     for result in liveness:
         if isinstance(result, StaysResult) and result.is_tested:
             yield Fact(f"the runs outside a random sample, where {result.claim.name} is only tested")
+        if result.reason is Reason.TESTED_ON_FIRST_STATES:
+            yield Fact(f"the runs far from the initial state, where {result.claim.name} is only tested")
         if isinstance(result, BoundedResponseResult) and result.is_tested:
             short = f"rare runs that miss the deadline of {result.claim.name}"
             reason = "a spec without `timed` can only test it" if result.timing else "its search has too many states"

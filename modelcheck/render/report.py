@@ -249,7 +249,7 @@ def _format_bounded_response(result: BoundedResponseResult, duration: str) -> It
 
 
 def _format_leads_to(result: LeadsToResult, duration: str) -> Iterator[str]:
-    yield f"      {result.describe()}"
+    yield f"      {'only tested: ' if result.is_tested else ''}{result.describe()}"
     yield f"      fairness: {result.fairness}" if str(result.fairness) else "      no fairness assumption"
     if result.bounds:
         caveat = "; runs beyond that are not covered" if result.holds else ""
