@@ -119,6 +119,9 @@ STALE_SEARCH_FACTOR = 4
 """The search without stale messages expands at most this many times as many states as the exact search found."""
 MAX_REPLAYED_LASSOS = 8
 """The number of candidate lassos that the search without stale messages replays each time it pauses."""
+TESTED_FAULTY_STATES = 1_000
+TESTED_CALM_STATES = 100_000
+"""The states that a test expands before and after faults stop. Few of the former leave room for long cycles."""
 
 
 class _HiddenStepError(Exception):
@@ -147,6 +150,53 @@ def check_leads_to(
     task = LivenessTask(model, blank, limits, reductions & LEADS_TO_REDUCTIONS, native)
     search = partial(_search_model, task, added_capacity)
     return task.finish(count_untried_calls(model, search(model), search))
+
+
+def search_first_states(
+    model: Model, claim: Property, limits: Limits, reductions: frozenset[str] = LEADS_TO_REDUCTIONS
+) -> LeadsToResult | None:
+    """Test a `leads_to` on the states nearest to the initial one. Return None if the model cannot be compiled.
+
+    A search with a budget is no such test, because it may spend all of it before it looks for the first lasso.
+    """
+    fairness = model.protocol.fairness or NO_FAIRNESS
+    blank = LeadsToResult(claim, fairness=fairness, raised_by=get_leads_to_increment(model))
+    # A timer that waits may look idle without the dead messages, so a lasso could be unfair.
+    sound = LEADS_TO_REDUCTIONS - {DEAD_MESSAGES} if fairness.apart else LEADS_TO_REDUCTIONS
+    task = LivenessTask(model, blank, limits, reductions & sound, native=True)
+    prepared = prepare_model(model, claim, blank.raised_by)
+    result = task.search(prepared, _test_natively, lambda task, *_: task.blank)
+    return None if result.engine == "python" else task.finish(result)
+
+
+def _test_natively(task: LivenessTask[LeadsToResult], compiled: CompiledModel, limits: Limits) -> LeadsToResult:
+    fairness = task.blank.fairness
+    is_unconditional = _is_unconditional(task.claim)
+    promises = build_fairness_sets(compiled.model, compiled.actions, compiled.epochs, fairness)
+    with ExitStack() as stack:
+        states = stack.enter_context(open_graph(compiled, limits, symmetric=False))
+        if fairness.calm:
+            reached = stack.enter_context(open_graph(compiled, limits, symmetric=is_unconditional, rebasing=False))
+            reached.add_reachable_states(TESTED_FAULTY_STATES)
+            states.seed(reached)
+            seeds = len(states)
+        else:
+            reached = states
+            reached.add_reachable_states(TESTED_CALM_STATES)
+            seeds = 0
+        builder = RunBuilder(task.model, compiled, reached, states, seeds=seeds)
+        pause = seeds + TESTED_CALM_STATES
+        states.explore(_get_phase(fairness), apart=fairness.apart, until=is_unconditional, pause=pause)
+        traces = (
+            _build_trace(builder, lasso, fairness, subject) for lasso, subject in _list_lassos(states, promises, pause)
+        )
+        trace = next(traces, None)
+        if trace is None and compiled.model.network.is_growing_set:
+            trace = _find_lasso_with_crashes(builder, fairness, task.remaining_limits())
+        reason = Reason.TESTED_ON_FIRST_STATES if trace is None else Reason.FAIR_COUNTEREXAMPLE
+        rebased = tuple(name for epoch in compiled.epochs for _, name in epoch.variables)
+        steps = len(copy_edges(states).origin)
+        return replace(task.blank, reason=reason, trace=trace, states=len(states), steps=steps, rebased=rebased)
 
 
 def _search_model(task: LivenessTask[LeadsToResult], added_capacity: int, model: Model) -> LeadsToResult:

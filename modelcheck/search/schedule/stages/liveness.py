@@ -14,7 +14,9 @@ from oneleader.modelcheck.liveness.check import (
     has_deadline,
     is_plain_recovers,
 )
+from oneleader.modelcheck.liveness.models.model_preparation import select_leads_to_reductions
 from oneleader.modelcheck.liveness.results import LivenessResult, Reason, StaysResult
+from oneleader.modelcheck.liveness.searches.larger_arguments import allow_for_larger_arguments
 from oneleader.modelcheck.liveness.searches.recovers import RecoveryProver, reject_lost_messages, try_proof
 from oneleader.modelcheck.native.compilation.build import UNOPTIMISED
 from oneleader.modelcheck.native.errors import NATIVE_ERRORS
@@ -47,6 +49,8 @@ def check_or_test(task: Task, claim: Property, options: Options) -> LivenessChec
         tested = _sample(task, claim, options, finds_needs=True)
     elif has_deadline(claim):
         tested = _test_deadline(task, claim, options)
+    elif claim.kind is PropertyKind.LEADS_TO:
+        tested = _test_first_states(task, claim, options)
     else:
         tested = _test_with_realistic_timing(task, claim, options)
     if tested is None or tested.stopped is not None:
@@ -55,10 +59,24 @@ def check_or_test(task: Task, claim: Property, options: Options) -> LivenessChec
 
 
 def _has_cheaper_test(task: Task, claim: Property) -> bool:
-    """Return whether a property has both a search and a test. Without clocks, a deadline has only the test."""
+    """Return whether a property has both a search and a test.
+
+    Without clocks, a deadline has only the test. With them, that of a `leads_to` has only a search without faults.
+    """
     if claim.kind is PropertyKind.LEADS_TO:
-        return False
+        return not has_deadline(claim) and task.request.options.choice.engine is not EngineKind.PYTHON
     return not has_deadline(claim) or task.model.protocol.timing is not None
+
+
+def _test_first_states(task: Task, claim: Property, options: Options) -> LivenessResult | None:
+    from oneleader.modelcheck.liveness.searches.leads_to import search_first_states  # NumPy is slow to import.
+
+    limits = replace(limit_memory(options.limits), run=options.run.labelled(claim.name))
+    result = search_first_states(task.model, claim, limits, select_leads_to_reductions(options.choice.reductions))
+    if result is None:
+        return None
+    raise_if_interrupted(result.stopped)
+    return allow_for_larger_arguments(task.model, result)
 
 
 def _test_deadline(task: Task, claim: Property, options: Options) -> LivenessResult | None:

@@ -37,7 +37,9 @@ def load_result(task: Task, options: Options) -> FinishedSearch | None:
 def _lacks_search(task: Task, result: LivenessResult) -> bool:
     """Return whether a test has replaced a search that this request requires."""
     is_timed = task.model.protocol.timing is not None
-    has_search = result.reason is Reason.TESTED_WITH_TIMING or (result.reason is Reason.TESTED_IN_TIME and is_timed)
+    has_search = result.reason in (Reason.TESTED_WITH_TIMING, Reason.TESTED_ON_FIRST_STATES) or (
+        result.reason is Reason.TESTED_IN_TIME and is_timed
+    )
     return has_search and task.is_required(result.claim)
 
 

@@ -63,6 +63,17 @@ recovers shines within 200 ms: is_lit
 check small: 3 nodes
 check large: 4 nodes
 """
+FAIR_LAMPS = """protocol lamps
+process node:
+    is_lit: bool = false
+    timer warm_up: 100 ms
+on start: reset warm_up
+on timeout warm_up: is_lit := true
+fairness: weak timeout
+leads_to shines: not is_lit ~> is_lit
+check small: 3 nodes
+check large: 4 nodes
+"""
 
 
 @pytest.fixture(autouse=True)
@@ -182,13 +193,36 @@ def _large_graphs(request, monkeypatch):
         (LAMPS.replace("3 nodes", "2 nodes"), {}, {(2,): Mark.CHECKED, (4,): Mark.CHECKED}),
         (TIMED_LAMPS, {}, {(3,): Mark.CHECKED, (4,): Mark.TESTED}),
         (TIMED_LAMPS, {"checks": ["large"]}, {(4,): Mark.CHECKED}),
+        (FAIR_LAMPS, {}, {(3,): Mark.CHECKED, (4,): Mark.TESTED}),
+        (FAIR_LAMPS, {"properties": ["shines"]}, {(3,): Mark.CHECKED, (4,): Mark.CHECKED}),
     ],
-    ids=["plain", "selected check", "selected property", "smallest cluster", "deadline", "selected deadline"],
+    ids=[
+        "plain",
+        "selected check",
+        "selected property",
+        "smallest cluster",
+        "deadline",
+        "selected deadline",
+        "leads_to",
+        "selected leads_to",
+    ],
 )
 def test_only_a_larger_cluster_may_be_tested(text, selection, expected):
     result, _ = check(text, **selection)
     assert (result.exit_status, list_marks(result, "shines")) == (0, expected)
     assert ("-p shines" in result.to_text()) == (Mark.TESTED in expected.values())
+
+
+@pytest.mark.usefixtures("_large_graphs")
+@pytest.mark.parametrize("fairness", ["weak timeout", "eventually calm, weak timeout"])
+@pytest.mark.parametrize("premise", ["true", "not is_lit"])
+def test_large_leads_to_is_violated_in_its_test(fairness, premise):
+    handler = "\n    is_lit := size(node) < 4\n    blinks := not blinks\n    reset warm_up"
+    text = FAIR_LAMPS.replace("is_lit := true", handler).replace("node:", "node:\n    blinks: bool = false")
+    text += "reachable has_blinked: blinks\n"
+    result, _ = check(text.replace("weak timeout", fairness).replace("not is_lit", premise))
+    assert (result.exit_status, list_marks(result, "shines")[4,]) == (1, Mark.VIOLATED)
+    assert result.counterexample.trace.loop is not None
 
 
 @pytest.mark.parametrize(("selection", "is_limited"), [({}, True), ({"checks": ["small", "large"]}, False)])
@@ -197,7 +231,7 @@ def test_selected_checks_have_no_budget_for_liveness(selection, is_limited):
 
 
 @pytest.mark.usefixtures("_large_graphs", "reused_results")
-@pytest.mark.parametrize("text", [LAMPS, TIMED_LAMPS], ids=["stays", "deadline"])
+@pytest.mark.parametrize("text", [LAMPS, TIMED_LAMPS, FAIR_LAMPS], ids=["stays", "deadline", "leads_to"])
 def test_selected_check_does_not_reuse_a_test(text):
     assert check(text)[0].tested == ["shines"]
     assert list_marks(check(text, checks=["large"])[0], "shines") == {(4,): Mark.CHECKED}
