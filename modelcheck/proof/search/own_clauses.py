@@ -28,6 +28,7 @@ from oneleader.modelcheck.proof.search.attempts import (
     make_proof,
     make_setting,
 )
+from oneleader.modelcheck.proof.search.built_in_hints import load_built_in_uses
 from oneleader.modelcheck.proof.search.open_obligations import (
     guess_implied,
     guess_inductive,
@@ -87,12 +88,12 @@ def prove_from_stored(
         return None
     previous = () if has_groups else previous
     templates = list_stored_invariants(protocol, LEASES if protocol.timed else TEMPLATES)
-    built_in = ((f"the built-in spec {name}", clauses) for name, clauses in templates)
-    candidates = chain([("the previous proof", previous)] if previous else [], built_in)
+    candidates = chain([("", previous)] if previous else [], templates)
     # The quick test only saves time if it fails, and a built-in spec passes it with its own invariant.
     is_first_inductive = not previous and is_unedited_template(protocol)
     is_first_inductive &= assumptions == resolve_assumptions(protocol, None, None)
-    for index, (origin, clauses) in enumerate(candidates):
+    for index, (template, clauses) in enumerate(candidates):
+        origin = f"the built-in spec {template}" if template else "the previous proof"
         hints = load_hints(protocol) if clauses is previous else SolverHints()
         is_weakened = hints.is_for_any_network and holds_on_any_network(protocol, assumptions)
         network = WEAKEST_NETWORK if is_weakened else assumptions.network
@@ -104,6 +105,9 @@ def prove_from_stored(
             seconds = max(STORED_SECONDS, min(options.search_deadline - time.monotonic(), options.cpu_seconds_left))
             if hints.clauses and not hints.uses and None in options.sizes:
                 seconds = GENERALIZED_SECONDS
+            if template and options.sizes == (None,):
+                setting = make_setting(attempts.protocol, None, attempts.assumptions)
+                hints = SolverHints(uses=load_built_in_uses(template, setting, _list_own_clauses(attempts)))
             try:
                 limited = run.within_cpu(seconds)
                 proof = restore(prove_with_own_clauses(attempts, limited, hints))
