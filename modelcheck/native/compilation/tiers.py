@@ -37,6 +37,8 @@ OPTIMIZE_AFTER_CPU_SECONDS = {UNOPTIMISED: 0.0, QUICKLY_COMPILED: 0.7, OPTIMISED
 """How long searches run before each level is compiled. By then, it would have saved about its compilation time."""
 PARTIAL_ORDER_DELAY_FACTOR = 10
 """With partial-order reduction, the last build takes longer to compile and saves only about a tenth of the search."""
+GRAPH_DELAY_FACTOR = 2.5
+"""A state graph spends more of its time in the optimized engine, so optimizing its model only halves that time."""
 _MODEL_FUNCTION = re.compile(r"^API [^(]*?(search_\w+)\(", re.MULTILINE)
 
 
@@ -80,6 +82,8 @@ def plan_tiers(program: Program, max_level: str = OPTIMISED) -> list[Tier]:
         for level, seconds in OPTIMIZE_AFTER_CPU_SECONDS.items()
         if level <= max_level
     ]
+    if program.has_liveness and max_level >= QUICKLY_COMPILED:
+        tiers[1] = replace(tiers[1], after_cpu_seconds=GRAPH_DELAY_FACTOR * tiers[1].after_cpu_seconds)
     if program.has_partial_order and max_level == OPTIMISED:
         tiers[-1] = replace(tiers[-1], after_cpu_seconds=PARTIAL_ORDER_DELAY_FACTOR * tiers[-1].after_cpu_seconds)
     return tiers
