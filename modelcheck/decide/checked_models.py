@@ -1,6 +1,6 @@
 """Prove only the safety properties, as an alternative to searching some sizes."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
@@ -27,7 +27,11 @@ from oneleader.spec.protocol import Protocol
 
 
 def prove_models(
-    protocol: Protocol, models: Sequence[Model], run: RunContext, may_search: bool
+    protocol: Protocol,
+    models: Sequence[Model],
+    run: RunContext,
+    may_search: bool,
+    on_solved: Callable[[], None] = lambda: None,
 ) -> list[SafetyProof | Trace]:
     """Return what is proved now or was proved before, or a violation, as a `SafetyProver`. Raises like `run.check`."""
     provable = [model for model in models if max(model.sizes) <= MAX_SIZE and _could_be_proved(protocol, model)]
@@ -37,7 +41,7 @@ def prove_models(
     if not all(proves_model(protocol, proofs, model) for model in provable):
         with suppress(UnprovableError, MissingSolverError, SourceMismatchError):  # A search needs nothing of them.
             sizes = _choose_sizes(protocol, provable, may_search=may_search)
-            ledger = prove_safety(protocol, sizes, PROOF_BESIDE_SEARCH_SECONDS, run, may_search).ledger
+            ledger = prove_safety(protocol, sizes, PROOF_BESIDE_SEARCH_SECONDS, run, may_search, on_solved).ledger
             if (trace := next((fact.run for fact in ledger.violations if fact.run is not None), None)) is not None:
                 return [trace]
             proofs += ledger.proofs
@@ -60,13 +64,23 @@ def _could_be_proved(protocol: Protocol, model: Model) -> bool:
 
 
 def prove_safety(
-    protocol: Protocol, sizes: Collection[int | None], cpu_seconds: float, run: RunContext, may_search: bool
+    protocol: Protocol,
+    sizes: Collection[int | None],
+    cpu_seconds: float,
+    run: RunContext,
+    may_search: bool,
+    on_solved: Callable[[], None] = lambda: None,
 ) -> Inquiry:
-    """Try the known invariants, and search for another one if that is allowed. Raises like `prove_or_refute`."""
+    """Try the known invariants, and search for another one if that is allowed. Raises like `prove_or_refute`.
+
+    `on_solved` is called if the solver has proved every size, before the proof is checked against the spec's text.
+    """
     options = replace(ProofOptions.within_cpu(cpu_seconds, tuple(sizes)), proves_parts=False)
     purpose = replace(ONLY_SAFETY, may_search=may_search)
     inquiry = open_proof(ProofTask(protocol, protocol, options, use_stored=True, purpose=purpose), run)
     proof, violation = prove_or_refute(inquiry, run)
     if violation is None and any(map(count_proved_sizes, proof.parts)):
+        if proof.proved:
+            on_solved()
         enter_proof(inquiry, proof, is_finished=False)
     return inquiry

@@ -130,10 +130,12 @@ def _find_known_runs(request: Request, run: RunContext) -> Callable[[], Iterable
 def _choose_prover(request: Request, run: RunContext) -> tasks.SafetyProver | None:
     """Allow a proof only for the spec's own checks with the default method. Limits do not change the question."""
 
-    def prove(models: Sequence[Model], own: RunContext, may_search: bool) -> list[SafetyProof | Trace]:
+    def prove(
+        models: Sequence[Model], own: RunContext, may_search: bool, on_solved: Callable[[], None]
+    ) -> list[SafetyProof | Trace]:
         from oneleader.modelcheck.decide.checked_models import prove_models  # The prover is slow to import.
 
-        return prove_models(request.protocol, models, own, may_search)
+        return prove_models(request.protocol, models, own, may_search, on_solved)
 
     limits = request.options.limits
     default = build_default_options(ScheduleProver(), limits.threads)

@@ -19,6 +19,7 @@ type ProverNews = SafetyProof | WalkViolation
 class _Flag(IntEnum):
     """The positions of the flags that follow those of the models."""
 
+    IS_SOLVED = -3
     IS_REFUTED = -2
     HAS_ENDED = -1
 
@@ -41,12 +42,18 @@ class BackgroundProof:
         return self._job is not None and self._job.is_running
 
     @property
+    def needs_core(self) -> bool:
+        """Whether the job still has work. Its process outlives its last result for a moment."""
+        is_answered = self._flags[_Flag.HAS_ENDED] or all(self._flags[: len(self._models)])
+        return self.is_running and not is_answered
+
+    @property
     def is_searching(self) -> bool:
         return self.has_searched and self.is_running
 
     def start(
         self,
-        attempt: Callable[[RunContext], Iterable[ProverNews]],
+        attempt: Callable[[RunContext, Callable[[], None]], Iterable[ProverNews]],
         models: Sequence[Model],
         run: RunContext,
         cleanup: ExitStack,
@@ -56,9 +63,12 @@ class BackgroundProof:
         """Start a job for some models, if that is possible. A search reserves its core."""
         flags = cleanup.enter_context(mmap.mmap(-1, len(models) + len(_Flag)))
 
+        def note_solution() -> None:
+            flags[_Flag.IS_SOLVED] = True
+
         def prove(emit: Callable[[ProverNews], None], own: RunContext) -> None:
             try:
-                for news in attempt(own):
+                for news in attempt(own, note_solution):
                     emit(news)
                     flags[_Flag.IS_REFUTED] |= isinstance(news, WalkViolation)
                     for position, model in enumerate(models):
@@ -92,9 +102,14 @@ class BackgroundProof:
         return lambda: bool(self._flags[_Flag.HAS_ENDED]) and not is_answered()
 
     def give_head_start(self, seconds: float, run: RunContext) -> None:
-        """Wait a little for the end of the job, in any process. Raises like `run.check`."""
+        """Wait a little for the end of the job, in any process. Raises like `run.check`.
+
+        The wait continues if the solver has succeeded, because only a bug in Oneleader can then stop the proof.
+        """
         deadline = time.monotonic() + seconds
-        while self.has_started and not self._flags[_Flag.HAS_ENDED] and time.monotonic() < deadline:
+        while self.has_started and not self._flags[_Flag.HAS_ENDED]:
+            if time.monotonic() >= deadline and not self._flags[_Flag.IS_SOLVED]:
+                return
             run.check()
             time.sleep(RESULT_POLL_SECONDS)
 

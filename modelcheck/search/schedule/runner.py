@@ -188,7 +188,7 @@ class Runner:
         if any(isinstance(row, SpecStage) and not row.runs_ahead and row.is_due(agenda) for row in rest[:position]):
             return
         agenda.take_proofs()
-        if agenda.proof.is_running:
+        if agenda.proof.needs_core:
             return  # It needs the core, and may change which models are worth starting.
         if own is not None and any(job.is_running for job in self._tests.values()):
             return  # A core becomes free only when this process waits for the tests.

@@ -29,8 +29,11 @@ from oneleader.spec.protocol import LIVENESS_KINDS, Check, Property, Protocol
 
 NO_ANSWER = "no answer"
 
-type SafetyProver = Callable[[Sequence[Model], RunContext, bool], Iterable[SafetyProof | Trace]]
-"""Tries to prove that some models are safe. The flag allows a search for an invariant if no stored one suffices."""
+type SafetyProver = Callable[[Sequence[Model], RunContext, bool, Callable[[], None]], Iterable[SafetyProof | Trace]]
+"""Tries to prove that some models are safe. The flag allows a search for an invariant if no stored one suffices.
+
+It calls the function once only the self-checks of a proof remain.
+"""
 
 
 def ignore(_: object) -> None:

@@ -1,6 +1,6 @@
 """Prove safety by induction, so that no model of a proved size needs a safety search or the random walks."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from functools import partial
 
@@ -82,11 +82,18 @@ def _prove(agenda: Agenda, options: Options, *, may_search: bool) -> Iterable[Ev
     return agenda.interpret(_ask_prover(agenda, list_unproved(agenda), options.run.quiet(), may_search=may_search))
 
 
-def _ask_prover(agenda: Agenda, models: list[Model], run: RunContext, *, may_search: bool) -> Iterator[ProverNews]:
+def _ask_prover(
+    agenda: Agenda,
+    models: list[Model],
+    run: RunContext,
+    on_solved: Callable[[], None] = lambda: None,
+    *,
+    may_search: bool,
+) -> Iterator[ProverNews]:
     """Yield the proofs, and any violation that the request would also accept from an earlier command."""
     request, run = agenda.request, replace(run, pending=None)
     assert request.prover is not None
-    for result in request.prover(models, run, may_search):
+    for result in request.prover(models, run, may_search, on_solved):
         if isinstance(result, SafetyProof):
             yield result
         elif request.known_runs is not None:

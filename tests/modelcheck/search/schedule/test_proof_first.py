@@ -166,7 +166,7 @@ def test_violation_that_only_the_prover_finds_ends_the_searches(jobs, limit, mon
     monkeypatch.setattr(walks, "find_walk_violation", lambda *_: None)
     monkeypatch.setattr(plan, "_is_paused", lambda task: task.paused is not None and task.agenda.proof.has_searched)
     monkeypatch.setattr(safety, "finish_search", search_forever)
-    monkeypatch.setattr(checked_models, "prove_models", lambda *given: [trace] if given[-1] else [])
+    monkeypatch.setattr(checked_models, "prove_models", lambda *given: [trace] if given[3] else [])
     assert check(text, jobs, checks=["full"])[0].counterexample.violated_property == "behind"
 
 
