@@ -193,6 +193,8 @@ def _test_natively(task: LivenessTask[LeadsToResult], compiled: CompiledModel, l
         trace = next(traces, None)
         if trace is None and compiled.model.network.is_growing_set:
             trace = _find_lasso_with_crashes(builder, fairness, task.remaining_limits())
+            if trace is None and compiled.epochs and fairness.calm:
+                trace = _find_lasso_without_stale_messages(builder, promises, fairness, task.remaining_limits(), pause)
         reason = Reason.TESTED_ON_FIRST_STATES if trace is None else Reason.FAIR_COUNTEREXAMPLE
         rebased = tuple(name for epoch in compiled.epochs for _, name in epoch.variables)
         steps = len(copy_edges(states).origin)
@@ -272,7 +274,8 @@ def _check_natively(
             return result
         trace = _find_lasso_with_crashes(builder, fairness, task.remaining_limits())
         if trace is None and result.rebased and fairness.calm:
-            trace = _find_lasso_without_stale_messages(builder, promises, fairness, task.remaining_limits())
+            budget = max(FIRST_LASSO_SEARCH_STATES, STALE_SEARCH_FACTOR * len(states))
+            trace = _find_lasso_without_stale_messages(builder, promises, fairness, task.remaining_limits(), budget)
         if trace is None:
             return result
         return replace(result, reason=Reason.FAIR_COUNTEREXAMPLE, bounds=(), trace=trace, blocked_run=None)
@@ -462,15 +465,14 @@ def _find_lasso_with_crashes(builder: RunBuilder, fairness: Fairness, limits: Li
 
 
 def _find_lasso_without_stale_messages(
-    exact: RunBuilder, promises: FairnessSets, fairness: Fairness, limits: Limits
+    exact: RunBuilder, promises: FairnessSets, fairness: Fairness, limits: Limits, budget: int
 ) -> Trace | None:
-    """Look for a fair cycle in which terms grow, although old messages can still have an effect.
+    """Look among `budget` states for a fair cycle in which terms grow, although old messages can still have an effect.
 
     Such a message keeps the smallest term at zero, so the exact graph has no cycle. This search drops it once every
     process is in a later term. That can disable a delivery that fairness requires, so a lasso is returned only if the
     reference semantics confirms it with all messages present. Finding none proves nothing."""
     (claim,) = exact.compiled.model.protocol.properties
-    budget = max(FIRST_LASSO_SEARCH_STATES, STALE_SEARCH_FACTOR * len(exact.states))
     with suppress(MemoryError), open_graph(exact.compiled, limits, symmetric=False, drop_stale=True) as states:
         try:
             states.seed(exact.reached)

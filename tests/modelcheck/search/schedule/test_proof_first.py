@@ -12,11 +12,13 @@ from oneleader.api import checking
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.decide import checked_models
-from oneleader.modelcheck.evidence.outcome import Status
+from oneleader.modelcheck.evidence.outcome import Limits, Status
 from oneleader.modelcheck.evidence.table import Mark
 from oneleader.modelcheck.liveness.check import make_stopped_result
+from oneleader.modelcheck.liveness.searches.leads_to import search_first_states
 from oneleader.modelcheck.render.summary import summarize_findings
-from oneleader.modelcheck.search.options import CHECK_ENGINE
+from oneleader.modelcheck.search.options import CHECK_ENGINE, Options
+from oneleader.modelcheck.search.questions import plan_models
 from oneleader.modelcheck.search.random_runs import witnesses
 from oneleader.modelcheck.search.safety import exploration
 from oneleader.modelcheck.search.schedule import plan
@@ -223,6 +225,13 @@ def test_large_leads_to_is_violated_in_its_test(fairness, premise):
     result, _ = check(text.replace("weak timeout", fairness).replace("not is_lit", premise))
     assert (result.exit_status, list_marks(result, "shines")[4,]) == (1, Mark.VIOLATED)
     assert result.counterexample.trace.loop is not None
+
+
+def test_first_states_of_a_leads_to_show_a_cycle_in_which_terms_grow():
+    protocol = api.load("split_vote_retried")
+    (model,) = plan_models(protocol, protocol.checks[0], Options())
+    claim = next(claim for claim in protocol.properties if claim.name == "there_is_a_leader")
+    assert search_first_states(model, claim, Limits()).is_violated
 
 
 @pytest.mark.parametrize(("selection", "is_limited"), [({}, True), ({"checks": ["small", "large"]}, False)])
