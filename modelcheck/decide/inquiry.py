@@ -12,7 +12,7 @@ from enum import Enum, auto
 from functools import partial
 from typing import TYPE_CHECKING
 
-from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
 from oneleader.modelcheck.decide.request import Request
 from oneleader.modelcheck.evidence.facts import Fact, Open, Proved, Refuted
@@ -46,11 +46,14 @@ class Plan:
     Attributes:
         prepare: Starts whatever runs beside all steps, and returns their context.
         conclude: Enters the facts that are known only once the steps have ended, for the reason that it is given.
+        needs_every_step: Whether no step can stand in for another. One that runs out of time may then have left no
+            fact, and the table would not show the gap, so `follow` raises OutOfTimeError.
     """
 
     steps: tuple[Step, ...]
     prepare: Callable[[Inquiry, RunContext], RunContext] = lambda _, run: run
     conclude: Callable[[Inquiry, End | Reason], None] = lambda *_: None
+    needs_every_step: bool = False
 
 
 @dataclass(eq=False)
@@ -99,8 +102,16 @@ class Inquiry:
     def follow(self, plan: Plan, run: RunContext) -> None:
         """Take the steps of a plan until one decides the request. Another plan may continue from the results."""
         with self.cleanup:
-            end = run_strategies(plan.steps, self, plan.prepare(self, run))
+            take_steps = _take_every_step if plan.needs_every_step else run_strategies
+            end = take_steps(plan.steps, self, plan.prepare(self, run))
         plan.conclude(self, end)
+
+
+def _take_every_step(steps: Iterable[Step], inquiry: Inquiry, run: RunContext) -> End | Reason:
+    for step in steps:
+        if run_strategies((step,), inquiry, run) is Reason.OUT_OF_TIME:
+            raise OutOfTimeError
+    return End.DECIDED
 
 
 def decide(request: Request, plan: Plan, run: RunContext) -> Inquiry:
@@ -118,7 +129,7 @@ def plan_method(attempt: Callable[[RunContext], Iterable[Fact]]) -> Plan:
             inquiry.ledger.add(fact)
         return End.DECIDED
 
-    return Plan((Strategy("", enter_facts),))
+    return Plan((Strategy("", enter_facts),), needs_every_step=True)
 
 
 def judge(protocol: Protocol, facts: Iterable[Fact], run: RunContext, required: Grades = ONLY_VIOLATIONS) -> Table:
