@@ -8,24 +8,28 @@ import math
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import field, replace
-from functools import cache, partial
+from functools import cache, cached_property, partial
 from itertools import groupby
 
 from oneleader.modelcheck.analysis.reductions import REBASED
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.base.store.earlier_runs import is_reuse_enabled
-from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Refuted, Scope
-from oneleader.modelcheck.evidence.ledger import Ledger
+from oneleader.modelcheck.base.store.earlier_runs import is_reuse_enabled, may_reuse
+from oneleader.modelcheck.decide.edited_runs import replay_after_edit
+from oneleader.modelcheck.decide.inquiry import open_ledger
+from oneleader.modelcheck.decide.run_files import write_violation
+from oneleader.modelcheck.evidence.facts import Fact, Method, Refuted, Scope, state_run
+from oneleader.modelcheck.evidence.ledger import Grades, Ledger
 from oneleader.modelcheck.evidence.outcome import Status
-from oneleader.modelcheck.evidence.table import Answer, Mark
+from oneleader.modelcheck.evidence.table import Answer, Mark, Table
 from oneleader.modelcheck.liveness.models.needs import Need, merge_needs, rename_inputs
 from oneleader.modelcheck.proof.search.recovery.entry_point import ScheduleProver
+from oneleader.modelcheck.search.facts import state_searches, state_unfinished
 from oneleader.modelcheck.search.schedule.background import BackgroundExplorer
 from oneleader.modelcheck.search.schedule.checks import Options, explore, plan_models, recall_check, run_check
 from oneleader.modelcheck.search.verdict import Exploration, Verdict, collect_needs
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.modelcheck.semantics.properties import property_names
+from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, property_names
 from oneleader.modelcheck.source_check.background import check_source
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.upgrades.mixed_cluster import (
@@ -47,6 +51,8 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
 LOWEST_BOUND = 1
+GRADES: Grades = {Method.SEARCH: Mark.CHECKED, Method.INDUCTION: Mark.PROVED}
+"""Each scenario needs an answer within its bounds. A proof is tried only on request, and must then succeed."""
 
 
 @immutable
@@ -72,11 +78,18 @@ class ScenarioResult:
         order = [Answer.VIOLATED, Answer.UNKNOWN, Answer.HOLDS]
         return min(self.verdict.explorations, key=lambda exploration: order.index(exploration.answer))
 
-    @property
-    def answer(self) -> Answer:
+    @cached_property
+    def facts(self) -> tuple[Fact, ...]:
+        """The facts about the mixed cluster. None of them says anything about either spec alone."""
+        verdict = self.verdict
         # Ctrl-C may have come after the searches, but before the checks of their translation.
-        is_unconfirmed = self.verdict.is_interrupted and self.decisive.answer is Answer.HOLDS
-        return Answer.UNKNOWN if is_unconfirmed else self.decisive.answer
+        is_unfinished = verdict.is_interrupted or any(item.answer is Answer.UNKNOWN for item in verdict.explorations)
+        unfinished = [state_unfinished(verdict)] if is_unfinished else []
+        return *state_searches(verdict.explorations), *unfinished
+
+    @cached_property
+    def answer(self) -> Answer:
+        return Ledger(self.mixed.protocol, self.facts).tabulate(GRADES).answer
 
     @property
     def is_cut_off(self) -> bool:
@@ -140,6 +153,8 @@ class Upgrade:
     has_lowest_bounds: bool = False
     """Whether these are such results themselves, because they have a violation."""
     is_cause_open: bool = False
+    facts: tuple[Fact, ...] = ()
+    """All facts of the command's ledger, once its plan has ended. Until then, only those of the scenarios count."""
 
     @property
     def not_decided(self) -> list[str]:
@@ -178,28 +193,33 @@ class Upgrade:
         """The first scenario that has a violation, if any."""
         return next((result for result in self.scenarios if result.answer is Answer.VIOLATED), None)
 
+    @cached_property
+    def table(self) -> Table:
+        return Ledger(self.new, self.facts or self.state_scenarios()).tabulate(GRADES)
+
     @property
     def answer(self) -> Answer:
-        return Ledger(self.new, self._state_facts()).tabulate({Method.SEARCH: Mark.CHECKED}).answer
+        return self.table.answer
 
-    def _state_facts(self) -> Iterator[Fact]:
-        """Yield what refutes the upgrade or leaves it open. No run of a mixed cluster refutes either spec."""
-        subject = "", Scope.of_spec(self.new, (None,) * len(self.new.kinds)), Method.SEARCH
-        if problem := self.problem_of_new or ", ".join(self.unaccepted):
-            yield Refuted(*subject, problem)
-        if (violated := self.violated_scenario) is not None:
-            # Such a property is left out if the old spec violates it, and the upgrade may then be safe.
-            may_be_old = self.is_cause_open and get_violated_property(violated) in (
-                list_shared_names(self.old, self.new) - {SOMEBODY_CAN_LEAD}
-            )
-            yield (Open if may_be_old else Refuted)(*subject, violated.verdict.reason)
-        elif self.disjoint_quorums:
-            yield Refuted(*subject, self.disjoint_quorums)
-        if self.proof is not None and self.proof.reason:
-            yield Open(*subject, self.proof.reason)
-        if self.is_new_undecided:
-            yield Open(*subject, self.obstacle)
-        yield from (Open(*subject, item.verdict.reason) for item in self.scenarios if item.answer is not Answer.HOLDS)
+    def state_scenarios(self) -> Iterator[Fact]:
+        """Yield the facts of the scenarios, and any disjoint quorums."""
+        violated = self.violated_scenario
+        for scenario in self.scenarios:
+            if scenario is violated and self._may_be_left_out(get_violated_property(scenario)):
+                yield state_unfinished(scenario.verdict)
+            else:
+                yield from scenario.facts
+        if self.disjoint_quorums:
+            yield Refuted(QUORUMS_INTERSECT, build_scope(self.new), Method.SEARCH, self.disjoint_quorums)
+
+    def _may_be_left_out(self, name: str) -> bool:
+        """Return whether the old spec may violate a shared property too, in which case the upgrade may be safe."""
+        return self.is_cause_open and name in list_shared_names(self.old, self.new) - {SOMEBODY_CAN_LEAD}
+
+
+def build_scope(new: Protocol) -> Scope:
+    """Return the scope of a fact about an upgrade as a whole."""
+    return Scope.of_spec(new, (None,) * len(new.kinds))
 
 
 @immutable
@@ -381,6 +401,7 @@ def _check_scenarios(
             on_scenario(f"{spec.name} alone")
             alone = plan(spec, spec, UpgradeMode.NEVER, world.claims & {name}).check()
             if get_violated_property(alone) == name:
+                _enter_own_violation(spec, alone, options.run.without_deadline())
                 return replace(upgrade, violated_alone=spec)
             if spec is old and alone.is_cut_off:
                 return replace(upgrade, is_cause_open=True)
@@ -418,6 +439,15 @@ def _check_scenarios(
     if upgrade.rolling is upgrade.violated_scenario and len(new.kinds) == 1:
         upgrade = replace(upgrade, stopped=check_scenario(old, new, UpgradeMode.STOPPED, "full-cluster restart"))
     return upgrade
+
+
+def _enter_own_violation(spec: Protocol, alone: ScenarioResult, run: RunContext) -> None:
+    """Pass on a run in which no node switches, if its events also refute the spec under the spec's own assumptions."""
+    if alone.trace is None or get_violated_property(alone) not in property_names(spec) or not may_reuse(run):
+        return
+    with suppress(KeyboardInterrupt):  # Ctrl-C must not discard the verdict.
+        if (trace := replay_after_edit(write_violation(alone.trace), spec, run).violation) is not None:
+            open_ledger(spec, run).add(state_run(trace, Method.REPLAY))
 
 
 def _has_rollback(cluster: MixedCluster, trace: Trace) -> bool:

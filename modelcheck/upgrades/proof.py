@@ -11,6 +11,7 @@ from dataclasses import replace
 from oneleader.modelcheck.base.budgets import CLAUSE_SEARCH_SECONDS, UPGRADE_PROOF_SECONDS
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.decide.proof_plan import open_proof, prove_or_refute
+from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Proved, Scope
 from oneleader.modelcheck.evidence.outcome import Limits, raise_if_interrupted
 from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.purpose import ONLY_SAFETY
@@ -19,6 +20,7 @@ from oneleader.modelcheck.proof.trusted.clauses import append_user_clauses, form
 from oneleader.modelcheck.proof.trusted.result import Proof
 from oneleader.modelcheck.proof.trusted.rewrite_checks import check_proof_against_text
 from oneleader.modelcheck.search.schedule.checks import Options, run_check
+from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN, TOKEN_NEVER_GOES_BACKWARDS
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
 from oneleader.modelcheck.upgrades.renaming import apply_renaming
 from oneleader.spec import syntax
@@ -40,6 +42,15 @@ class ProofAttempt:
 
     protocol: Protocol
     reason: str = ""
+
+
+def state_attempt(attempt: ProofAttempt) -> list[Fact]:
+    """Return the facts about token safety in the mixed cluster, for any number of processes."""
+    scope = Scope.of_spec(attempt.protocol, (None,) * len(attempt.protocol.kinds))
+    names = ONE_LEADER_PER_TOKEN, TOKEN_NEVER_GOES_BACKWARDS
+    if attempt.reason:
+        return [Open(name, scope, Method.INDUCTION, attempt.reason) for name in names]
+    return [Proved(name, scope, Method.INDUCTION) for name in names]
 
 
 def prove_upgrade(cluster: MixedCluster, run: RunContext = DEFAULT_RUN) -> ProofAttempt:

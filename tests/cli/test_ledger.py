@@ -8,10 +8,11 @@ from unittest.mock import Mock
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.base.run import DEFAULT_RUN, ORIGIN_VARIABLE
+from oneleader.modelcheck.base.run import DEFAULT_RUN, ORIGIN_VARIABLE, OutOfTimeError
 from oneleader.modelcheck.decide import checked_models, known_runs
-from oneleader.modelcheck.decide.inquiry import judge
+from oneleader.modelcheck.decide.inquiry import decide, judge, plan_method
 from oneleader.modelcheck.decide.known_proofs import recall_proofs
+from oneleader.modelcheck.decide.request import Request
 from oneleader.modelcheck.evidence.facts import Method, Proved
 from oneleader.modelcheck.evidence.scopes import list_safety_questions
 from oneleader.modelcheck.proof import prove
@@ -21,6 +22,7 @@ from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.random_runs import timely_runs, walks
 from tests.cli.elections import TINY
 from tests.compiler import needs_compiler
+from tests.modelcheck.upgrades.test_walks import FIRST, LAST_OF_FOUR
 from tests.support.budgets import set_budgets
 from tests.support.commands import HOLDS, VIOLATED, run_cli
 
@@ -133,3 +135,27 @@ check quick: 1 node, count <= 1
     result = api.check(api.parse(text), jobs=1)
     assert [cell.name for cell in result.table.violations] == ["low"]
     assert 0 < sum(call.args[0][0].steps for call in walked.call_args_list) <= 10_000
+
+
+def test_violation_of_one_spec_that_an_upgrade_has_shown_is_stored():
+    Path("old.elect").write_text(FIRST)
+    Path("new.elect").write_text(FIRST.replace("self <= n:", "self <= n or size(node) == 8:"))
+    upgraded = run_cli("upgrade", "old.elect", "new.elect", "--within", "8 nodes", "--no-back", "--json")
+    assert (upgraded.returncode, json.loads(upgraded.stdout)["wrong_alone"]) == (VIOLATED, "new")
+    assert "problem_of_new" not in json.loads(upgraded.stdout)
+    assert run_cli("generate", "new.elect", "--out", "elector").returncode == VIOLATED
+
+
+def test_upgrade_stores_no_fact_about_its_mixed_cluster():
+    Path("old.elect").write_text(FIRST)
+    Path("new.elect").write_text(LAST_OF_FOUR)
+    assert run_cli("upgrade", "old.elect", "new.elect").returncode == VIOLATED
+    assert not any(known_runs.may_have_runs(api.load(name), DEFAULT_RUN) for name in ("old.elect", "new.elect"))
+
+
+def test_method_that_runs_out_of_time_does_not_pass_with_an_empty_ledger():
+    def give_up(_):
+        raise OutOfTimeError
+
+    with pytest.raises(OutOfTimeError):
+        decide(Request(api.parse(LATE)), plan_method(give_up), DEFAULT_RUN)

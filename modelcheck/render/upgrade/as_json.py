@@ -4,7 +4,7 @@ from typing import Annotated, Any, Literal
 
 from msgspec import UNSET, UnsetType
 
-from oneleader.modelcheck.evidence.table import EXIT_STATUS, Answer
+from oneleader.modelcheck.evidence.table import Answer
 from oneleader.modelcheck.render.json_parts import (
     NeedPart,
     NotDecided,
@@ -134,7 +134,7 @@ def upgrade_to_json(upgrade: Upgrade) -> dict[str, Any]:
         UpgradeFile(
             old=spec_part(upgrade.old),
             new=spec_part(upgrade.new),
-            exit_status=EXIT_STATUS[upgrade.answer],
+            exit_status=upgrade.table.exit_status,
             carried=_convert_succession(upgrade.rolling.mixed.succession),
             wrong_alone=alone,
             out=_convert_scenario(upgrade.rolling),

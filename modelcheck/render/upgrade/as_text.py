@@ -1,7 +1,6 @@
 """Format the result of an upgrade check as text."""
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from typing import assert_never
 
 from oneleader.modelcheck.base.words import join_words
@@ -103,7 +102,8 @@ def _describe_answer(upgrade: Upgrade, old: str, new: str) -> str:
         name = name_property(get_violated_property(upgrade.violated_scenario))
         cause = f"{name} is violated, but the search of {old} alone did not finish, so the upgrade may not be the cause"
         return f"unknown ({cause})" if upgrade.answer is Answer.UNKNOWN else cause
-    if upgrade.is_new_undecided and replace(upgrade, is_new_undecided=False).answer is Answer.HOLDS:
+    do_scenarios_hold = all(scenario.answer is Answer.HOLDS for scenario in upgrade.scenarios)
+    if upgrade.is_new_undecided and upgrade.answer is Answer.UNKNOWN and do_scenarios_hold:
         return f"unknown (the safety of {new} alone is not decided)"
     return RESTART_ANSWERS[upgrade.answer] if upgrade.is_restart_only else format_answer(upgrade, old, new)
 

@@ -6,7 +6,7 @@ import shlex
 import signal
 import time
 from collections.abc import Callable, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
@@ -37,24 +37,29 @@ from oneleader.cli.shared.resume import open_run
 from oneleader.cli.shared.time_limit import format_continuation, get_default_seconds, is_plain
 from oneleader.modelcheck.base.budgets import CHECK_THRESHOLD_STATES
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.scheduler import Reason, Strategy
+from oneleader.modelcheck.decide.inquiry import Inquiry, Plan
+from oneleader.modelcheck.decide.request import Request
+from oneleader.modelcheck.evidence.facts import Method, Open, Refuted
+from oneleader.modelcheck.evidence.ledger import Ledger
 from oneleader.modelcheck.evidence.outcome import Limits
 from oneleader.modelcheck.evidence.table import EXIT_STATUS, Answer
 from oneleader.modelcheck.native.compilation.build import OPTIMISED, QUICKLY_COMPILED
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError
 from oneleader.modelcheck.render.upgrade.as_json import upgrade_to_json
-from oneleader.modelcheck.render.upgrade.as_text import report
+from oneleader.modelcheck.render.upgrade.as_text import describe_unaccepted, report
 from oneleader.modelcheck.render.upgrade.summary import summarize_upgrade
 from oneleader.modelcheck.search.options import EngineOptions, Options
 from oneleader.modelcheck.search.safety.engines import EngineUnavailableError
-from oneleader.modelcheck.upgrades.check import Upgrade, check_smallest_first, check_upgrade
+from oneleader.modelcheck.upgrades.check import GRADES, Upgrade, build_scope, check_smallest_first, check_upgrade
 from oneleader.modelcheck.upgrades.mixed_cluster import (
     MixedCluster,
     World,
     build_mixed_cluster,
     build_unchecked_cluster,
 )
-from oneleader.modelcheck.upgrades.proof import ProofAttempt, prove_upgrade
+from oneleader.modelcheck.upgrades.proof import ProofAttempt, prove_upgrade, state_attempt
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
 from oneleader.outputs import kinds
 from oneleader.spec.analysis.constants import find_constant_quorum
@@ -97,64 +102,129 @@ def run(request: UpgradeOptions) -> None:
         _check_upgrade(old, new, world, request, context, deadline)
 
 
+@dataclass
+class _Steps:
+    """The steps of the command. Each enters its facts in the ledger, and keeps what the output needs besides them.
+
+    Attributes:
+        options: The settings of the searches. Their context has the time limit, which does not apply to the proof.
+        obstacle: Why no package can be generated, if that is so.
+        problem_of_new: A violation of the new spec alone.
+        is_vetting_cut_short: Whether the new spec is undecided because its share of the time is up.
+    """
+
+    request: UpgradeOptions
+    old: Protocol
+    new: Protocol
+    world: World
+    options: Options
+    obstacle: str
+    unaccepted: tuple[str, ...]
+    problem_of_new: str = ""
+    is_new_undecided: bool = False
+    is_vetting_cut_short: bool = False
+    scenarios: Upgrade | None = None
+    proof: ProofAttempt | None = None
+
+    def decide(self, context: RunContext) -> Upgrade:
+        plan = Plan(
+            (
+                Strategy("", self._check_stored_data),
+                Strategy("", self._check_new_spec),
+                Strategy("", self._check_scenarios),
+                Strategy("", self._prove, self._may_prove),
+            ),
+            needs_every_step=True,
+        )
+        # This ledger stores nothing, because a fact about a mixed cluster is none about the new spec.
+        inquiry = Inquiry(Request(self.new), Ledger(self.new))
+        inquiry.follow(plan, context)
+        assert self.scenarios is not None
+        return replace(
+            self.scenarios,
+            obstacle=self.obstacle,
+            unaccepted=self.unaccepted,
+            problem_of_new=self.problem_of_new,
+            is_new_undecided=self.is_new_undecided,
+            proof=self.proof,
+            facts=tuple(inquiry.ledger.facts),
+        )
+
+    def _check_stored_data(self, inquiry: Inquiry, _: RunContext) -> Reason:
+        if self.unaccepted:
+            inquiry.ledger.add(Refuted("", build_scope(self.new), Method.SEARCH, describe_unaccepted(self.unaccepted)))
+        return Reason.INCONCLUSIVE
+
+    def _check_new_spec(self, inquiry: Inquiry, _: RunContext) -> Reason:
+        run = self.options.run.take_share(VETTING_SHARE)
+        try:
+            self.problem_of_new = _find_own_problem(self.new, self.request, run)
+        except InputError as error:
+            self.obstacle = self.obstacle or error.message
+        except UndecidedSpecError as error:
+            if not self.obstacle:
+                self.obstacle = str(error)
+                self.is_new_undecided = True
+                self.is_vetting_cut_short = run.is_expired
+                inquiry.ledger.add(Open("", build_scope(self.new), Method.SEARCH, self.obstacle))
+        if self.problem_of_new:
+            inquiry.ledger.add(Refuted("", build_scope(self.new), Method.SEARCH, self.problem_of_new))
+        if self.obstacle:
+            print_warnings([f"no package can be generated for this upgrade: {self.obstacle}"])
+        return Reason.INCONCLUSIVE
+
+    def _check_scenarios(self, inquiry: Inquiry, run: RunContext) -> Reason:
+        request = self.request
+        if request.save is not None:
+            mode = UpgradeMode.STOPPED if request.stop else UpgradeMode.FREELY
+            cluster = exit_if_incompatible(lambda: build_mixed_cluster(self.old, self.new, self.world, mode))
+            write(request.save, cluster.protocol.source.text, kinds.MIXED_SPEC)
+        check = partial(
+            check_upgrade,
+            self.old,
+            self.new,
+            options=self.options,
+            back=request.back,
+            freely=request.back,
+            stop=request.stop,
+            on_scenario=run.report,
+        )
+        specs = self.old, self.new
+        self.scenarios = exit_if_incompatible(lambda: check_smallest_first(check, specs, self.world, self.options.run))
+        inquiry.ledger.add(*self.scenarios.state_scenarios())
+        return Reason.INCONCLUSIVE
+
+    def _may_prove(self, inquiry: Inquiry) -> bool:
+        return self.request.prove and inquiry.ledger.tabulate(GRADES).answer is Answer.HOLDS
+
+    def _prove(self, inquiry: Inquiry, run: RunContext) -> Reason:
+        run.keep("upgrade", "the upgrade is safe within the bounds, but it is not proved")
+        self.proof = _prove_upgrade(build_mixed_cluster(self.old, self.new, self.world, UpgradeMode.FREELY), run)
+        inquiry.ledger.add(*state_attempt(self.proof))
+        if self.request.save is not None:
+            write(self.request.save, self.proof.protocol.source.text, kinds.MIXED_SPEC)
+        return Reason.INCONCLUSIVE
+
+
 def _check_upgrade(
     old: Protocol, new: Protocol, world: World, request: UpgradeOptions, context: RunContext, deadline: float
 ) -> None:
     names = choose_display_names(request.old, request.new)
     options = choose_search_options(world, context, request.resume, request.seconds or 0.0)
-    context, options = options.run, options.with_run(options.run.until(deadline))
+    context = options.run
+    options = options.with_run(context.until(deadline))
     change = exit_if_incompatible(lambda: compare_for_upgrade(old, new, world.begun, talk=not request.stop))
     if request.back and not request.stop and find_constant_quorum(new) is not None:
         # The rollback would otherwise be refused only after the first search.
         exit_if_incompatible(lambda: build_unchecked_cluster(new, old, world.begun))
     unaccepted = list_unaccepted(change, request.discard)
     world = replace(world, sizes=resolve_deployed_sizes(new, request.nodes))
-    obstacle = _find_obstacle(change)
-    problem = ""
-    is_undecided = False
-    vetting_run = options.run.take_share(VETTING_SHARE)
+    steps = _Steps(request, old, new, world, options, obstacle=_find_obstacle(change), unaccepted=unaccepted)
     with exit_on_error():
-        try:
-            problem = _find_own_problem(new, request, vetting_run)
-        except InputError as error:
-            obstacle = obstacle or error.message
-        except UndecidedSpecError as error:
-            is_undecided = not obstacle
-            obstacle = obstacle or str(error)
-    if obstacle:
-        print_warnings([f"no package can be generated for this upgrade: {obstacle}"])
-    with exit_on_error():
-        if request.save is not None:
-            saved = UpgradeMode.STOPPED if request.stop else UpgradeMode.FREELY
-            write(
-                request.save,
-                exit_if_incompatible(lambda: build_mixed_cluster(old, new, world, saved)).protocol.source.text,
-                kinds.MIXED_SPEC,
-            )
-        check = partial(
-            check_upgrade,
-            old,
-            new,
-            options=options,
-            back=request.back,
-            freely=request.back,
-            stop=request.stop,
-            on_scenario=context.report,
-        )
-        result = exit_if_incompatible(lambda: check_smallest_first(check, (old, new), world, options.run))
-        result = replace(
-            result, obstacle=obstacle, unaccepted=unaccepted, problem_of_new=problem, is_new_undecided=is_undecided
-        )
-        is_expired = options.run.is_expired or (is_undecided and vetting_run.is_expired)
-        is_out_of_time = (result.answer is Answer.UNKNOWN or result.is_cause_open) and is_expired
-        continuation = _format_continuation(request) if is_out_of_time else ""
-        if request.prove and result.answer is Answer.HOLDS:
-            context.keep("upgrade", "the upgrade is safe within the bounds, but it is not proved")
-            result = replace(
-                result, proof=_prove_upgrade(build_mixed_cluster(old, new, world, UpgradeMode.FREELY), context)
-            )
-            if result.proof is not None and request.save is not None:
-                write(request.save, result.proof.protocol.source.text, kinds.MIXED_SPEC)
+        result = steps.decide(context)
+    is_open = (result.answer is Answer.UNKNOWN and result.proof is None) or result.is_cause_open
+    is_out_of_time = is_open and (options.run.is_expired or steps.is_vetting_cut_short)
+    continuation = _format_continuation(request) if is_out_of_time else ""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # a second Ctrl-C must not discard the result
     with handle_output_errors():
         if request.as_json:
@@ -173,7 +243,7 @@ def _check_upgrade(
         inputs = (resolve_spec(request.old), resolve_spec(request.new))
         text = result.violated_scenario.mixed.protocol.source.text
         save_mixed_run(result.violated_scenario.trace, text, request.trace, inputs, "the run")
-    raise Exit(EXIT_STATUS[result.answer])
+    raise Exit(result.table.exit_status)
 
 
 def show_summary(result: Upgrade, names: tuple[str, str], command: str = "", continuation: str = "") -> None:

@@ -110,7 +110,7 @@ def _require_safe_upgrade(
     verdicts = (item.verdict for item in (*result.scenarios, stopped) if item is not None)
     if any(item.is_interrupted for verdict in verdicts for item in verdict.explorations):
         print_prose("oneleader: nothing was written: the upgrade check was interrupted", file=sys.stderr)
-        raise Exit(EXIT_STATUS[result.answer])
+        raise Exit(result.table.exit_status)
     print_warnings(warn_about_left_out(result))
     if not result.disjoint_quorums and result.rolling.answer is Answer.HOLDS and not result.is_restart_only:
         back = result.answer is Answer.HOLDS and _can_build_rollback(old, new, world)
@@ -127,7 +127,7 @@ def _require_safe_upgrade(
             "for more options, run: oneleader upgrade "
             f"{quote_path(request.upgrades)} {quote_path(request.spec)}{' --stop' if result.is_restart_only else ''}"
         )
-    raise Exit(EXIT_STATUS[result.answer])
+    raise Exit(result.table.exit_status)
 
 
 def _can_build_rollback(old: Protocol, new: Protocol, world: World) -> bool:
