@@ -3,7 +3,9 @@
 from collections.abc import Iterator
 from typing import Annotated, Any, Literal, assert_never
 
-from oneleader.modelcheck.proof.bmc.search import BmcResult, BmcStatus
+from oneleader.modelcheck.evidence.table import Answer
+from oneleader.modelcheck.proof.bmc.facts import Instance
+from oneleader.modelcheck.proof.bmc.search import BmcStatus
 from oneleader.modelcheck.proof.trusted.certificate.phrases import describe_network, time_to_json
 from oneleader.modelcheck.render.json_parts import (
     Count,
@@ -39,44 +41,9 @@ from oneleader.modelcheck.semantics.properties import (
 )
 from oneleader.spec.analysis.founders import founders_among
 from oneleader.spec.analysis.time_assumptions import describe_timing
-from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
-EXIT_STATUS = {
-    BmcStatus.CLEAN: 0,
-    BmcStatus.PROVED: 0,
-    BmcStatus.VIOLATED: 1,
-    BmcStatus.UNKNOWN: 3,
-    BmcStatus.TIME: 3,
-    BmcStatus.INTERRUPTED: 3,
-}
-
 NOT_ASKED = "not asked"
-
-
-@immutable
-class Instance:
-    """The result for one size.
-
-    `outcome` is None if the solver was not run. `reason` then explains why, and `violated` names the property if that
-    reason is itself a violation.
-    """
-
-    model: Model
-    outcome: BmcResult | None
-    reason: str = ""
-    violated: str = ""
-    induction: bool = False
-    not_decided: tuple[str, ...] = ()
-    """The properties of the spec that this instance does not decide, and no other instance covers."""
-
-    @property
-    def status(self) -> int:
-        if self.outcome is None:
-            return 1 if self.violated else 3
-        if self.induction and self.outcome.ended is BmcStatus.CLEAN:
-            return 3
-        return EXIT_STATUS[self.outcome.ended]
 
 
 def format_step_count(count: int) -> str:
@@ -142,7 +109,11 @@ def _list_decided(instance: Instance) -> set[str]:
         return {instance.violated}
     if outcome is not None and outcome.trace is not None and outcome.trace.violation is not None:
         return {outcome.trace.violation.property}
-    return {name for _, name in list_searched_properties(instance.model)} if instance.status == 0 else set()
+    return (
+        {name for _, name in list_searched_properties(instance.model)}
+        if instance.table.answer is Answer.HOLDS
+        else set()
+    )
 
 
 def format_bmc_report(instances: list[Instance]) -> str:
@@ -237,7 +208,7 @@ def to_json(instance: Instance) -> dict[str, Any]:
             spec=spec_part(protocol),
             answer=NOT_ASKED if outcome is None else outcome.ended.value,
             reason=describe_verdict(instance),
-            exit_status=instance.status,
+            exit_status=instance.table.exit_status,
             sizes=sizes_of(model),
             founders=[
                 f"{kind}{number + 1}" for kind in model.kinds for number in sorted(founders_among(protocol, kind) or ())

@@ -25,14 +25,15 @@ from oneleader.cli.shared.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.decide.inquiry import decide, plan_method
 from oneleader.modelcheck.decide.request import Request
-from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Refuted, Scope, state_run
-from oneleader.modelcheck.evidence.table import EXIT_STATUS, Answer, Mark
+from oneleader.modelcheck.evidence.facts import Fact
+from oneleader.modelcheck.evidence.table import EXIT_STATUS, Answer
+from oneleader.modelcheck.proof.bmc.facts import GRADES, Instance
 from oneleader.modelcheck.proof.bmc.search import BmcStatus, Limits, ReplayMismatchError, search
 from oneleader.modelcheck.proof.bmc.settings import iter_settings
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.setting import Setting
 from oneleader.modelcheck.proof.trusted.solvers import MissingSolverError, z3_version
-from oneleader.modelcheck.render.proof.bmc import Instance, format_bmc_report, list_undecided, to_json
+from oneleader.modelcheck.render.proof.bmc import format_bmc_report, list_undecided, to_json
 from oneleader.modelcheck.search.models import describe_sizes, list_configurations
 from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.semantics.initial_states import require_satisfiable
@@ -72,8 +73,8 @@ def _search_and_report(
     def search_settings(own: RunContext) -> Iterator[Fact]:
         for number, (setting, only) in enumerate(settings):
             instance = _search_instance(setting, Limits(request.depth, request.induction, own), only)
-            yield from _state_result(instance)
-            is_last = instance.status == EXIT_STATUS[Answer.VIOLATED] or _was_interrupted(instance)
+            yield from instance.facts
+            is_last = instance.table.answer is Answer.VIOLATED or _was_interrupted(instance)
             pending = [] if is_last else [replace(later.model, only=names) for later, names in settings[number + 1 :]]
             instances.append(replace(instance, not_decided=list_undecided(protocol, [*instances, instance], pending)))
             if not request.as_json:
@@ -89,15 +90,7 @@ def _search_and_report(
     trace = next((trace for trace in map(_get_trace, instances) if trace is not None), None)
     if trace is not None and request.trace is not None:
         save_run(trace, request.trace, request.spec, "the counterexample", is_counterexample=True)
-    raise Exit(ledger.tabulate({Method.BOUNDED_MODEL_CHECKING: Mark.CHECKED}).exit_status)
-
-
-def _state_result(instance: Instance) -> list[Fact]:
-    """Return the fact of a search that has failed or has not finished. Any other holds only for short runs."""
-    scope, method, trace = Scope.of_model(instance.model), Method.BOUNDED_MODEL_CHECKING, _get_trace(instance)
-    if instance.status == EXIT_STATUS[Answer.VIOLATED]:
-        return [Refuted("", scope, method, instance.reason) if trace is None else state_run(trace, method)]
-    return [Open("", scope, method, instance.reason)] if instance.status == EXIT_STATUS[Answer.UNKNOWN] else []
+    raise Exit(ledger.tabulate(GRADES).exit_status)
 
 
 def _search_instance(setting: Setting, limits: Limits, only: frozenset[str] | None) -> Instance:
