@@ -31,6 +31,7 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.decide.inquiry import decide, plan_method
 from oneleader.modelcheck.decide.request import Request
 from oneleader.modelcheck.evidence.facts import Method, Refuted, Scope, Tested
+from oneleader.modelcheck.evidence.table import Table
 from oneleader.modelcheck.render.labels import list_property_names
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
 from oneleader.runtime.configuration.durations import DurationError, parse_duration_range
@@ -88,8 +89,9 @@ def run(request: SimulateOptions) -> None:
             ledger = decide(Request(subject), plan_method(simulate), context).ledger
         (fact,) = ledger.facts
         assert isinstance(fact.detail, CampaignResult)
-        _report(protocol, fact.detail, mixed, request)
-        raise Exit(ledger.tabulate().exit_status)
+        table = ledger.tabulate()
+        _report(protocol, fact.detail, table, mixed, request)
+        raise Exit(table.exit_status)
 
 
 def _state_result(protocol: Protocol, result: CampaignResult) -> Refuted | Tested:
@@ -102,11 +104,14 @@ def _state_result(protocol: Protocol, result: CampaignResult) -> Refuted | Teste
     return Refuted(name, scope, Method.SIMULATION, str(failure.run.problem), trace, detail=result)
 
 
-def _report(protocol: Protocol, result: CampaignResult, mixed: MixedCluster | None, request: SimulateOptions) -> None:
+def _report(
+    protocol: Protocol, result: CampaignResult, table: Table, mixed: MixedCluster | None, request: SimulateOptions
+) -> None:
     world, failure = result.world, result.wrong
     with handle_output_errors():
         if request.as_json:
-            print(json.dumps(simulation_to_json(protocol, world, result.counted, result.seconds, failure), indent=2))
+            document = simulation_to_json(protocol, world, result.counted, result.seconds, failure, table)
+            print(json.dumps(document, indent=2))
         else:
             if failure is not None:
                 _print_failure(failure, request)

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import Annotated, Any, Literal
 
 from oneleader.given_values import convert_for_json, convert_for_nodes
+from oneleader.modelcheck.evidence.table import Table
 from oneleader.modelcheck.render.json_parts import (
     Count,
     GivenPart,
@@ -144,7 +145,12 @@ def list_skipped_properties(protocol: Protocol, world: World) -> tuple[str, ...]
 
 
 def simulation_to_json(
-    protocol: Protocol, world: World, counted: Sequence[RunStatistics], took: float, wrong: FailingRun | None
+    protocol: Protocol,
+    world: World,
+    counted: Sequence[RunStatistics],
+    took: float,
+    wrong: FailingRun | None,
+    table: Table,
 ) -> dict[str, Any]:
     """Convert the results to plain values for `json.dumps`."""
     total = sum_statistics(counted)
@@ -156,7 +162,7 @@ def simulation_to_json(
             spec_sha256=protocol.source.sha256,
             sizes={kind.name: size for kind, size in zip(protocol.kinds, world.sizes, strict=True)},
             answer="wrong" if wrong is not None else "nothing wrong found",
-            exit_status=1 if wrong is not None else 0,
+            exit_status=table.exit_status,
             first_seed=total.seed,
             runs=len(counted),
             simulated_seconds=total.seconds,
