@@ -99,8 +99,7 @@ class Table:
     @property
     def sizes(self) -> list[Size]:
         """The columns, from the smallest cluster to any number."""
-        sizes = {cell.size for cell in self.cells}
-        return sorted(sizes, key=lambda size: (None in size, sum(filter(None, size)), [n or 0 for n in size]))
+        return sort_sizes(cell.size for cell in self.cells)
 
     @property
     def proved_sizes(self) -> list[Size]:
@@ -116,6 +115,13 @@ class Table:
     def get_cell(self, name: str, size: Size) -> Cell | None:
         return self._by_place.get((name, size))
 
+    def find_mark(self, name: str, size: Size) -> Mark | None:
+        """Return the mark of a cell. A proof for any number also fills a column that the table lacks."""
+        if (cell := self.get_cell(name, size)) is not None:
+            return cell.mark
+        is_proved = any(_proves(self.protocol, own, size) for own in self.get_row(name))
+        return Mark.PROVED if is_proved else None
+
     def get_row(self, name: str) -> list[Cell]:
         return [cell for size in self.sizes if (cell := self.get_cell(name, size)) is not None]
 
@@ -126,6 +132,11 @@ class Table:
     @cached_property
     def _by_place(self) -> dict[tuple[str, Size], Cell]:
         return {(cell.name, cell.size): cell for cell in self.cells}
+
+
+def sort_sizes(sizes: Iterable[Size]) -> list[Size]:
+    """Return the distinct sizes, from the smallest cluster to any number."""
+    return sorted(set(sizes), key=lambda size: (None in size, sum(filter(None, size)), [n or 0 for n in size]))
 
 
 def join_cases(protocol: Protocol, cases: Iterable[Cell], unfinished: Iterable[str] = ()) -> Table:
@@ -144,15 +155,20 @@ def merge_tables(first: Table, *others: Table) -> Table:
 
 def _infer_cells(protocol: Protocol, cells: Sequence[Cell]) -> Iterator[Cell]:
     """Apply a proof for any number to the fixed sizes, and a violation with a fixed size to any number."""
-    liveness = {claim.name for claim in protocol.properties if claim.kind in LIVENESS_KINDS}
     sizes = dict.fromkeys(cell.size for cell in cells)
     for cell in cells:
-        smallest = MIN_RECOVERING_SIZE if cell.name in liveness else 1
         for size in (size for size in sizes if size != cell.size):
-            if cell.mark is Mark.PROVED and includes_size(cell.size, size, smallest):
+            if _proves(protocol, cell, size):
                 yield replace(cell, size=size, required=Mark.UNKNOWN)
             elif cell.mark is Mark.VIOLATED and includes_size(size, cell.size):
                 yield replace(cell, size=size)
+
+
+def _proves(protocol: Protocol, cell: Cell, size: Size) -> bool:
+    if cell.mark is not Mark.PROVED:
+        return False
+    is_liveness = any(claim.name == cell.name and claim.kind in LIVENESS_KINDS for claim in protocol.properties)
+    return includes_size(cell.size, size, MIN_RECOVERING_SIZE if is_liveness else 1)
 
 
 def _group(cells: Iterable[Cell]) -> Iterable[Sequence[Cell]]:

@@ -4,8 +4,7 @@ from collections.abc import Iterable, Sequence
 from functools import cached_property
 
 from oneleader.modelcheck.evidence.facts import Size
-from oneleader.modelcheck.evidence.scopes import MIN_RECOVERING_SIZE, includes_size
-from oneleader.modelcheck.evidence.table import NO_DEAD_CODE, Answer, Mark
+from oneleader.modelcheck.evidence.table import NO_DEAD_CODE, Answer, Cell, Mark, Table, sort_sizes
 from oneleader.modelcheck.semantics.properties import FAILURE, property_names
 from oneleader.report.deployed_sizes import DeployedSizes
 from oneleader.report.evidence import NODE_FOLLOWS_SPEC, SOMEBODY_LEADS
@@ -27,11 +26,20 @@ class Grading:
     added: frozenset[str] = frozenset()
     edited: frozenset[str] = frozenset()
 
+    @cached_property
+    def table(self) -> Table:
+        """The table that the findings have stored. They keep only whether a cell lacks the grade that it needs."""
+        cells = (
+            Cell(own.name, own.size, own.mark, required=Mark.PROVED if own.is_open else Mark.UNKNOWN)
+            for own in self.findings
+            if own.size
+        )
+        unfinished = (own.name for own in self.findings if not own.size)
+        return Table(self.protocol, tuple(cells), tuple(unfinished))
+
     @property
     def answer(self) -> Answer:
-        if any(finding.mark is Mark.VIOLATED for finding in self.findings):
-            return Answer.VIOLATED
-        return Answer.UNKNOWN if any(finding.is_open for finding in self.findings) else Answer.HOLDS
+        return self.table.answer
 
     @cached_property
     def names(self) -> list[str]:
@@ -65,13 +73,6 @@ class Grading:
     def get_row(self, name: str) -> list[Finding]:
         return [finding for finding in self.findings if finding.name == name]
 
-    def find_mark(self, name: str, size: Size) -> Mark | None:
-        """Return the mark of a cell. A proof for any number also fills a column that no check has reached."""
-        smallest = MIN_RECOVERING_SIZE if self.is_liveness(name) else 1
-        marks = {finding.size: finding.mark for finding in self.get_row(name)}
-        is_proved = any(marks[own] is Mark.PROVED and includes_size(own, size, smallest) for own in marks)
-        return marks.get(size, Mark.PROVED if is_proved else None)
-
     def select_deciding(self, name: str) -> list[Finding]:
         """Return the violations of a property, or else its findings for the deployed sizes."""
         row = self.get_row(name)
@@ -79,7 +80,7 @@ class Grading:
         return [own for own in row if own.mark is Mark.VIOLATED] or [own for own in row if own.size in sizes]
 
     def grade(self, name: str) -> Mark | None:
-        return min((own.mark for own in self.select_deciding(name)), key=lambda mark: mark.rank, default=None)
+        return self.deployed.grade(self.table, name)
 
     def describe_sizes(self, findings: Sequence[Finding]) -> Text:
         """Describe the sizes of findings that have the same mark."""
@@ -108,8 +109,7 @@ class Grading:
 def list_columns(protocol: Protocol, filled: Iterable[Size]) -> list[Size]:
     """Return the sizes that have a result, and those of any check that has none, from the smallest upward."""
     declared = (sizes for check in protocol.checks for row in check.rows for sizes in row.sizes)
-    sizes: set[Size] = {*filled, *declared}
-    return sorted(sizes, key=lambda size: (None in size, sum(filter(None, size)), [n or 0 for n in size]))
+    return sort_sizes((*filled, *declared))
 
 
 def group_by_limit(findings: Sequence[Finding]) -> list[tuple[Limit, list[Finding]]]:

@@ -37,7 +37,7 @@ def build_overview(grading: Grading, layout: Layout) -> Overview:
 def _build_row(grading: Grading, names: Sequence[str], bounds: Text) -> OverviewRow:
     marks = []
     for size in grading.columns:
-        own = [mark for name in names if (mark := grading.find_mark(name, size)) is not None]
+        own = [mark for name in names if (mark := grading.table.find_mark(name, size)) is not None]
         is_complete = len(own) == len(names) or Mark.VIOLATED in own
         marks.append(min(own, key=lambda mark: mark.rank).value if is_complete else NOT_CHECKED)
     return OverviewRow(
@@ -126,7 +126,7 @@ def _count_marks(grading: Grading) -> Text:
     if count := list(marks.values()).count(None):
         parts.append(state("headline.unchecked", count=count))
     fixed = (size for size in dict.fromkeys(grading.deployed.named) if None not in size)
-    if empty := [size for size in fixed if all(grading.find_mark(name, size) is None for name in grading.names)]:
+    if empty := [size for size in fixed if all(grading.table.find_mark(name, size) is None for name in grading.names)]:
         parts.append(state("headline.uncovered", sizes=describe_sizes(grading.protocol, empty)))
     return state("headline.counts", counts=tuple(parts))
 

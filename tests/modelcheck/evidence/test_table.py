@@ -45,6 +45,11 @@ def test_recovery_proof_for_any_number_leaves_out_a_single_node():
     assert table.get_cell("r", (1,)) is None
 
 
+def test_proof_for_any_number_fills_a_column_that_the_table_lacks():
+    table = merge(Cell("s", ANY, Mark.PROVED), Cell("r", ANY, Mark.PROVED))
+    assert [table.find_mark(name, size) for name in "sr" for size in (FIVE, (1,))] == [*[Mark.PROVED] * 3, None]
+
+
 def test_cell_is_as_weak_as_its_weakest_case():
     checked, tested = (Cell("s", FIVE, mark, required=mark) for mark in (Mark.CHECKED, Mark.TESTED))
     assert join_cases(SPEC, [checked, tested]).grade("s") is Mark.TESTED
