@@ -1,19 +1,21 @@
 """The data classes that hold the results of a comparison and the assumptions behind them."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import cached_property
 
-from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Proved, Refuted, Scope
+from oneleader.modelcheck.evidence.facts import Fact, Method, Open, Proved, Refuted, Scope, Searched, Tested
 from oneleader.modelcheck.evidence.ledger import Ledger
-from oneleader.modelcheck.evidence.scopes import proves_size
-from oneleader.modelcheck.evidence.table import Answer
+from oneleader.modelcheck.evidence.scopes import list_safety_questions, proves_size
+from oneleader.modelcheck.evidence.table import Answer, Mark
 from oneleader.modelcheck.fault_tolerance.excuses import Excuse
-from oneleader.modelcheck.liveness.models.needs import Need, merge_needs
+from oneleader.modelcheck.liveness.models.needs import Need, describe_needs, merge_needs
 from oneleader.modelcheck.liveness.results import Handover, TimelyResult
 from oneleader.modelcheck.proof.explain.facts import Induction
 from oneleader.modelcheck.search.verdict import collect_needs
 from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.sizing.compare.check_results import (
     Facts,
@@ -33,7 +35,7 @@ from oneleader.sizing.trials.measurements import Measurement
 from oneleader.sizing.trials.probe import SweepParameters
 from oneleader.sizing.trials.world import World
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import LIVENESS_KINDS, Protocol
 
 NOT_ASKED = "not asked"
 PROVED = "proved"
@@ -168,11 +170,43 @@ class SizeResult:
         own = (fact for fact in self.facts if fact.method is Method.RECOVERY_PROOF and fact.scope.sizes == self.sizes)
         return [fact.name for fact in own if fact.name not in violated]
 
-    @property
+    @cached_property
     def has_safety_answer(self) -> bool:
-        """Whether the check has an answer, or safety is proved or holds in all runs within some bounds."""
-        is_bounded = self.safety is not None and self.safety.steps is None
-        return self.is_proved or self.answer is not Answer.UNKNOWN or is_bounded
+        """Whether a property is violated, or every safety property holds at least within some bounds."""
+        table = Ledger(self.protocol, self.state_facts("")).tabulate({Method.SEARCH: Mark.CHECKED})
+        return table.answer is not Answer.UNKNOWN
+
+    def state_facts(self, bounds: str) -> Iterator[Fact]:
+        """Yield what each method says about each property, for a comparison with these bounds."""
+        yield from self.violations
+        yield from (fact for fact in self.facts if isinstance(fact, Open) and fact.method is Method.TIMELY_RUNS)
+        declared = {claim.name: claim for claim in self.protocol.properties}
+        questions = dict(list_safety_questions(self.protocol, self.sizes))
+        unbounded = Scope.of_spec(self.protocol, self.sizes)
+        is_proved = self.is_proved
+        for name in property_names(self.protocol):
+            without = sorted(kind.value for kind in declared[name].without) if name in declared else []
+            excluded = f"without {' or '.join(without)}" if without else ""
+            conditions = tuple(filter(None, [excluded, describe_needs(self.needs.get(name, ()))]))
+            if name in questions:
+                yield self._state_search(name, replace(questions[name], bounds=bounds), conditions)
+                if is_proved:
+                    yield Proved(name, questions[name], Method.INDUCTION, conditions)
+            elif name in self.proved_goals:
+                yield Proved(name, unbounded, Method.RECOVERY_PROOF, conditions)
+            elif self.answer is Answer.HOLDS and declared[name].kind in LIVENESS_KINDS:
+                kind = Tested if name in self.explored.tested else Searched
+                yield kind(name, replace(unbounded, bounds=bounds), Method.SEARCH, conditions)
+
+    def _state_search(self, name: str, scope: Scope, conditions: tuple[str, ...]) -> Searched | Open:
+        """State a safety property. A search that has covered only the short runs leaves it open."""
+        safety = self.safety
+        is_exhaustive = safety is not None and safety.steps is None
+        if not is_exhaustive and self.answer is not Answer.HOLDS:
+            return Open(name, scope, Method.SEARCH, self.reason)
+        if safety is not None and safety.lower_bounds:
+            scope = replace(scope, bounds=safety.lower_bounds)
+        return Searched(name, scope, Method.SEARCH, conditions, detail=self.explored)
 
     def add(self, *facts: Fact) -> SizeResult:
         return replace(self, facts=(*self.facts, *facts))

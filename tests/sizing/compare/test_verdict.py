@@ -5,6 +5,9 @@ from dataclasses import replace
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.evidence.facts import Method, Refuted, Scope
+from oneleader.modelcheck.evidence.table import Mark
+from oneleader.sizing.compare.check_results import SafetyScope, state_safety
 from oneleader.sizing.compare.summary import list_remarks
 from oneleader.sizing.compare.verdict import tabulate_comparison
 from tests.compiler import needs_compiler
@@ -30,6 +33,13 @@ def test_some_size_must_be_able_to_elect(tolerated, status):
         of_size(RAFT, nodes, tolerance(RAFT, nodes, count)) for nodes, count in zip((2, 3), tolerated, strict=True)
     )
     assert tabulate_comparison(comparison(*sizes)).exit_status == status
+
+
+@pytest.mark.parametrize(("scope", "mark"), [(SafetyScope(), Mark.CHECKED), (SafetyScope(steps=9), Mark.UNKNOWN)])
+def test_another_violation_does_not_turn_a_search_of_short_runs_into_a_check(scope, mark):
+    stall = Refuted("other", Scope.of_spec(RAFT, (3,)), Method.TIMELY_RUNS, "it stalls")
+    size = replace(of_size(RAFT, 3, tolerance(RAFT, 3, 1)), searched=state_safety(RAFT, (3,), scope)).add(stall)
+    assert tabulate_comparison(comparison(size)).grade("one_leader_per_token") is mark
 
 
 STANDBY = """protocol standby
