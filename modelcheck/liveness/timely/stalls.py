@@ -6,8 +6,13 @@ from functools import cache, partial
 from itertools import islice, permutations
 from random import Random
 
+from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError, RefutedCounterexampleError
+from oneleader.modelcheck.liveness.errors import (
+    InvalidCounterexampleError,
+    LargerArgumentsError,
+    RefutedCounterexampleError,
+)
 from oneleader.modelcheck.liveness.models.model_preparation import get_initial_state
 from oneleader.modelcheck.liveness.models.needs import NO_AIDS, Aids, Need, merge_needs
 from oneleader.modelcheck.liveness.results import TimelyResult
@@ -25,7 +30,8 @@ from oneleader.modelcheck.liveness.timely.walks import Position, lose_messages, 
 from oneleader.modelcheck.semantics.model import Model, State, Step
 from oneleader.modelcheck.traces.shrink import Shrinker
 from oneleader.modelcheck.traces.trace import LastingFaults, Trace, is_behaviour
-from oneleader.spec.protocol import Property
+from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.protocol import Bound, Property
 
 WALK_SHARE = 0.5
 """The share of the work that is reserved for the walks. The properties divide the rest equally."""
@@ -216,6 +222,9 @@ class _Test:
                 except RefutedCounterexampleError:
                     if trials.inputs and not diagnosis.is_certain:  # The way to the goal may consist of inputs.
                         return
+                except LargerArgumentsError:
+                    if _recovers_with_inferred_arguments(lossy, trials.claim, own):
+                        return
                 except InvalidCounterexampleError:
                     pass
             self.trace = replace(trace, violation=describe_stall(trials, own, diagnosis, len(trace)))
@@ -246,6 +255,25 @@ class _Test:
         shrinker.shrink()
         yield shrinker.get_trace(), simplest
         yield whole, faults
+
+
+def _recovers_with_inferred_arguments(trace: Trace, claim: Property, faults: LastingFaults) -> bool:
+    """Return whether the goal is reachable without the bounds that a check puts on the arguments of inputs.
+
+    The random runs try only the literals that an argument meets, and so miss a threshold that is computed.
+    """
+    caps = trace.model.caps
+    bounds = tuple(Bound(*place, limit) for place, limit in caps.stated.items() if place not in caps.inputs)
+    try:
+        model = replace(trace.model, caps=compute_caps(trace.model.protocol, trace.model.sizes, bounds))
+        moved = repeat_steps(model, [item.step for item in trace.steps])
+        if len(moved) == len(trace):
+            confirm_briefly(moved, Cluster(model), claim, faults)
+    except RefutedCounterexampleError:
+        return True
+    except InvalidCounterexampleError, SpecError:
+        pass
+    return False
 
 
 def move_run(trace: Trace, model: Model) -> Trace | None:
