@@ -65,7 +65,7 @@ def list_compared_violations(extras: Extras) -> tuple[Refuted, ...]:
     """Return the violations for which `compare` itself would fail."""
     if extras.comparison is None:
         return ()
-    from oneleader.sizing.compare.verdict import collect_facts
+    from oneleader.sizing.compare.facts import collect_facts
 
     return tuple(collect_facts(extras.comparison).violations)
 

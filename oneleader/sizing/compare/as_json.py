@@ -34,12 +34,12 @@ from oneleader.modelcheck.render.verdict_schema import HandoverPart
 from oneleader.sizing.compare.advice import recommend
 from oneleader.sizing.compare.columns import list_columns
 from oneleader.sizing.compare.commentary import build_commentary
+from oneleader.sizing.compare.facts import tabulate_comparison
 from oneleader.sizing.compare.quorums import Quorum
 from oneleader.sizing.compare.result import Assumptions, Comparison, SizeResult, TimerAdvice
 from oneleader.sizing.compare.tolerance import Tolerance
 from oneleader.sizing.compare.trials import Elections
 from oneleader.sizing.compare.unaided import withhold_inputs
-from oneleader.sizing.compare.verdict import tabulate_comparison
 from oneleader.sizing.compare.write_latency import Writes
 from oneleader.sizing.compare.zones import Placement
 from oneleader.sizing.trials.estimates import Estimate

@@ -10,10 +10,10 @@ from oneleader.modelcheck.render.columns import merge_sizes
 from oneleader.modelcheck.render.labels import name_property
 from oneleader.modelcheck.render.verdict_table import describe_size
 from oneleader.sizing.compare.advice import describe_condition, is_refuted_by_trials
+from oneleader.sizing.compare.facts import ELECTIONS
 from oneleader.sizing.compare.number_format import format_size
 from oneleader.sizing.compare.result import Comparison, SizeResult
 from oneleader.sizing.compare.unaided import withhold_inputs
-from oneleader.sizing.compare.verdict import ELECTIONS
 
 EVIDENCE = {Mark.PROVED: "proved", Mark.CHECKED: "checked within bounds", Mark.TESTED: "only tested"}
 

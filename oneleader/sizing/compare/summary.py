@@ -23,6 +23,7 @@ from oneleader.sizing.compare.as_table import NOTHING, format_runs, format_viola
 from oneleader.sizing.compare.columns import Column, list_columns
 from oneleader.sizing.compare.commentary import describe_constants, describe_unmodelled_options, list_warnings
 from oneleader.sizing.compare.evidence import describe_safety_evidence, describe_tolerance_evidence, list_evidence_notes
+from oneleader.sizing.compare.facts import ELECTIONS
 from oneleader.sizing.compare.number_format import (
     format_confidence_interval,
     format_crashes,
@@ -35,7 +36,6 @@ from oneleader.sizing.compare.result import NOT_ASKED, OUT_OF_TIME, Comparison
 from oneleader.sizing.compare.timer_advice import format_timer_advice
 from oneleader.sizing.compare.trials import Elections
 from oneleader.sizing.compare.unaided import WITHOUT_INPUTS, list_forbidden_inputs, list_input_needs, withhold_inputs
-from oneleader.sizing.compare.verdict import ELECTIONS
 from oneleader.sizing.compare.zones import Layout, Placement, Zone
 from oneleader.sizing.trials.distributions import Constant, Distribution
 from oneleader.sizing.uncalled_inputs import describe_uncalled_inputs

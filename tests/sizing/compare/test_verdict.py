@@ -8,8 +8,8 @@ from oneleader import api
 from oneleader.modelcheck.evidence.facts import Method, Refuted, Scope
 from oneleader.modelcheck.evidence.table import Mark
 from oneleader.sizing.compare.check_results import SafetyScope, state_safety
+from oneleader.sizing.compare.facts import tabulate_comparison
 from oneleader.sizing.compare.summary import list_remarks
-from oneleader.sizing.compare.verdict import tabulate_comparison
 from tests.compiler import needs_compiler
 from tests.sizing.compare.made import RAFT, comparison, of_size, tolerance
 
