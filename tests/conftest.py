@@ -19,6 +19,7 @@ from tests.support.budgets import SHIPPED_BUDGETS, TEST_BUDGETS, set_budgets
 from tests.support.machine_cache import MACHINE_CACHE
 from tests.support.profiles import register_profiles
 from tests.support.self_checks import CHECKED_IN_FULL, shorten_self_checks
+from tests.support.shipped_plan import enable_shipped_plan, follows_shipped_plan
 
 # The commands print annotations in GitHub Actions, where these tests run too.
 os.environ.pop("GITHUB_ACTIONS", None)
@@ -96,10 +97,18 @@ def quickly_compiled() -> Iterator[None]:
         yield
 
 
+@pytest.fixture(autouse=True)
+def shipped_plan(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> None:
+    if follows_shipped_plan(request.node):
+        enable_shipped_plan(request.getfixturevalue("monkeypatch"), tmp_path_factory.mktemp("results"))
+
+
 @pytest.fixture
 def default_walks(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Let the commands of one test take random walks, with a budget that is enough for a small spec."""
-    set_budgets(monkeypatch, tests_randomly=True)
+    """Give the random walks and the timely runs of one test a budget that finds the bugs of a small spec."""
+    set_budgets(
+        monkeypatch, tests_randomly=True, walk_steps=TEST_BUDGETS.walk_steps, timely_steps=TEST_BUDGETS.timely_steps
+    )
 
 
 @pytest.fixture

@@ -32,10 +32,11 @@ LATE = """protocol late
 process node:
     count: nat = 0
 action add: count := count + 1
-safety low: count != 3
+safety low: count != 5
 check quick: 1 node, count <= 1
 """
-DEEP = "1 node, count <= 3"
+"""The bug lies beyond the random walks, so that only a stored run can fail a plain check."""
+DEEP = "1 node, count <= 5"
 FIXED = LATE.replace("count + 1", "min(count + 1, 2)")
 
 
@@ -85,7 +86,7 @@ def test_run_outlasts_an_upgrade_of_oneleader(monkeypatch):
 
 @pytest.mark.usefixtures("default_walks")
 def test_violation_that_a_lenient_check_has_shown_is_stored():
-    protocol = api.parse(LATE.replace("!= 3", "!= 2"))
+    protocol = api.parse(LATE.replace("!= 5", "!= 2"))
     result = api.check(protocol, strict=False)
     assert (result.exit_status, result.beyond_bounds is None) == (HOLDS, False)
     assert known_runs.find_run(protocol, DEFAULT_RUN) is not None

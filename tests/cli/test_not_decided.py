@@ -30,12 +30,14 @@ check larger: 2 nodes
 def spec(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "stuck.elect").write_text(SPEC)
+    # `prove` would find the dead end, and prove a true `recovers`. It leaves a `leads_to` alone.
+    (tmp_path / "idle.elect").write_text(SPEC.replace("recovers idle_again:", "leads_to idle_again: true ~>"))
 
 
 @pytest.mark.parametrize(
     ("command", "not_decided"),
     [
-        ("prove stuck.elect --sizes 2 --no-search", ["idle_again"]),
+        ("prove idle.elect --sizes 2 --no-search", ["idle_again"]),
         ("bmc stuck.elect --depth 2", ["idle_again"]),
         ("check stuck.elect -c small -p trivial", ["idle_again"]),
         ("check stuck.elect -c small -p failure", ["idle_again", "trivial"]),
@@ -50,7 +52,7 @@ def test_verdict_lists_undecided_properties(spec, command, not_decided):
 
 
 def test_recheck_lists_properties_outside_the_certificate(spec):
-    assert answer("prove stuck.elect --sizes 2 --no-search --out certificate")[0] == 0
+    assert answer("prove idle.elect --sizes 2 --no-search --out certificate")[0] == 0
     assert json.loads(answer("recheck certificate --json")[1])["not_decided"] == ["idle_again"]
     assert "idle_again" in answer("recheck certificate")[1]
 

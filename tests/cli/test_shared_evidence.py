@@ -14,7 +14,6 @@ from oneleader.api.generating import GeneratedPackage
 from oneleader.cli.nodes import run_node
 from oneleader.modelcheck.base import jobs
 from oneleader.modelcheck.base.run import DEFAULT_RUN
-from oneleader.modelcheck.base.store import earlier_runs
 from oneleader.modelcheck.decide import refutation
 from oneleader.modelcheck.decide.known_runs import find_run, keep_run
 from oneleader.modelcheck.decide.run_files import InvalidViolationError, replay_violation, write_violation
@@ -30,8 +29,10 @@ from oneleader.report.verify import parse_report
 from oneleader.sizing.compare import trial_job
 from tests.compiler import needs_compiler
 from tests.modelcheck.proof.trusted.runtime_models.guarantees_support import decide_guarantees
+from tests.support.budgets import set_budgets
 from tests.support.commands import run_cli
 from tests.support.known_runs import find_unsafe_run
+from tests.support.shipped_plan import enable_shipped_plan
 
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
@@ -77,11 +78,15 @@ COMMANDS = {"check": (), "prove": (), "compare": (*SMALL_COMPARISON, "--json"), 
 
 
 @pytest.fixture(autouse=True)
-def _enable_reuse(monkeypatch, tmp_path):
-    monkeypatch.setenv(earlier_runs.REUSE_VARIABLE, "1")
-    monkeypatch.setattr(earlier_runs, "cache_directory", lambda: tmp_path / "cache")
+def _enable_reuse(reused_results, monkeypatch, tmp_path):
     monkeypatch.setattr("oneleader.sizing.compare.proofs.COMPARISON_PROOF_SECONDS", 3600.0)
     monkeypatch.chdir(tmp_path)
+
+
+@pytest.fixture
+def without_walks(monkeypatch):
+    """The walks would find `LATE_BUG` in every command, which would then fail without a stored run or the prover."""
+    set_budgets(monkeypatch, tests_randomly=False)
 
 
 def run_on(text, command, *options):
@@ -99,21 +104,21 @@ def rare(*values, name):
 @pytest.mark.parametrize(
     ("text", "statuses", "safety"),
     [
-        pytest.param(LATE_BUG, (0, 1, 1, 1), "not proved", id="late bug"),
+        pytest.param(LATE_BUG, (1, 1, 1, 1), "not proved", id="late bug"),
         rare(CORRECT, (0, 0, 0, 0), "proved", name="correct"),
         rare(ONLY_FIXED_SIZES, (0, 3, 0, 0), "proved", name="partly provable"),
     ],
 )
-def test_commands_agree_in_any_order(text, statuses, safety, order):
+def test_commands_agree_in_any_order(text, statuses, safety, order, monkeypatch, tmp_path):
+    enable_shipped_plan(monkeypatch, tmp_path / "results")  # The exhaustive cases need the walks too.
     results = {command: run_on(text, command, *COMMANDS[command]) for command in order}
-    if order[0] != "check" and 1 in statuses:  # These tests skip the random walks, with which it finds the bug itself.
-        statuses = (1, *statuses[1:])
     assert tuple(results[command].returncode for command in COMMANDS) == statuses
     assert json.loads(results["compare"].stdout)["sizes"][0]["proof"]["status"] == safety
     assert run_cli("report", "--check", "report.html").returncode == 0
 
 
 @pytest.mark.parametrize("text", [pytest.param(LATE_BUG, id="late bug"), rare(CORRECT, name="proved")])
+@pytest.mark.usefixtures("without_walks")
 def test_report_comes_first_and_is_verified_without_the_prover(text, monkeypatch):
     parts = () if text == LATE_BUG else ("--with", "comparison")
     assert run_on(text, "report", *COMMANDS["report"], *parts).returncode == (text == LATE_BUG)
@@ -129,6 +134,7 @@ def test_report_comes_first_and_is_verified_without_the_prover(text, monkeypatch
             assert run_cli("report", "--check", "edited.html").returncode == 1
 
 
+@pytest.mark.usefixtures("without_walks")
 def test_violation_that_the_prover_found_reaches_the_commands_that_do_not_prove():
     assert run_on(LATE_BUG, "prove", "--nodes", "3").returncode == 1
     assert run_on(LATE_BUG, "generate", "--out", "elector", "--refuse-unsafe").returncode == 1
@@ -137,6 +143,7 @@ def test_violation_that_the_prover_found_reaches_the_commands_that_do_not_prove(
     assert run_on(LATE_BUG, "check").returncode == 1
 
 
+@pytest.mark.usefixtures("without_walks")
 def test_violation_that_check_found_with_other_bounds_reaches_the_commands_that_search_less():
     assert run_on(LATE_BUG, "check", "--faults", "disk loss").returncode == 1
     assert find_unsafe_run(api.parse(LATE_BUG)) is None

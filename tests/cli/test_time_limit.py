@@ -24,6 +24,7 @@ from oneleader.modelcheck.decide.time_limit import TimeLimit
 from oneleader.modelcheck.evidence.table import Mark
 from oneleader.modelcheck.liveness.results import TimelyResult
 from oneleader.modelcheck.render.last_line import state_answer
+from oneleader.modelcheck.search.advice import leader_change
 from oneleader.modelcheck.search.random_runs import timely_runs
 from oneleader.modelcheck.search.schedule import attempts, conclusions
 from oneleader.modelcheck.search.schedule.stages import walks
@@ -111,7 +112,13 @@ def test_limit_of_each_spec(options, is_build, seconds, stages, monkeypatch):
     assert limits == pytest.approx(seconds)
 
 
-@pytest.mark.usefixtures("reused_results")
+@pytest.fixture
+def only_declared_bounds(monkeypatch):
+    """Leave out the search for a change of leader. It has higher bounds, so it is new work with a finished size."""
+    monkeypatch.setattr(leader_change, "cover_leader_change", lambda verdicts, *_, **__: verdicts[-1])
+
+
+@pytest.mark.usefixtures("only_declared_bounds")
 def test_unfinished_check_is_unknown_and_continues_without_repeating(stages):
     stages.slow = lambda _, subject: subject == "4 nodes: elects"
     result = run_cli("check", "my.elect", "--jobs", "1")
@@ -162,7 +169,7 @@ def interrupt():
     raise KeyboardInterrupt
 
 
-@pytest.mark.usefixtures("reused_results")
+@pytest.mark.usefixtures("only_declared_bounds")
 def test_interrupted_check_says_what_is_known_and_continues_without_repeating(stages):
     stages.slow = lambda _, subject: subject == "4 nodes: elects" and interrupt()
     result = run_cli("check", "my.elect", "--jobs", "1", "--total-time", "inf")

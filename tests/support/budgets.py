@@ -11,7 +11,7 @@ from oneleader.modelcheck.base.budgets import Budgets
 
 SHIPPED_BUDGETS = Budgets()
 TEST_BUDGETS = Budgets(
-    tests_randomly=False,  # They would compile four more models for each command. `default_walks` restores them.
+    tests_randomly=False,  # They compile up to four more models. See `shipped_plan.py` and `default_walks`.
     walk_steps=200_000,
     simpler_run_states=0,  # So would these searches. `simpler_runs` restores them.
     # No result may depend on the machine's speed.

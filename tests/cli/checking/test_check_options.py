@@ -5,6 +5,7 @@ import json
 import pytest
 
 from oneleader.cli.checking.check import REDUCTIONS
+from oneleader.modelcheck.base.store import earlier_runs
 from oneleader.modelcheck.liveness.graphs import compilation, packed_graph
 from oneleader.modelcheck.native.compilation import precompile
 from oneleader.modelcheck.search.safety import engines
@@ -49,7 +50,7 @@ LIVENESS = PROPERTIES[4:]
 @pytest.fixture
 def check(tmp_path, monkeypatch):
     """Return a function that checks one property, and returns the JSON of the exploration."""
-    monkeypatch.setenv("ONELEADER_REUSE", "0")
+    monkeypatch.setenv(earlier_runs.REUSE_VARIABLE, "0")
     (tmp_path / "duty.elect").write_text(SPEC, encoding="utf-8")
 
     def run(name, *options):
@@ -100,7 +101,7 @@ def test_python_engine_compiles_nothing(name, check, monkeypatch):
 
 
 def test_leads_to_explores_more_states_without_reductions(monkeypatch):
-    monkeypatch.setenv("ONELEADER_REUSE", "0")
+    monkeypatch.setenv(earlier_runs.REUSE_VARIABLE, "0")
     command = ("check", "raft", "--within", "3 nodes, term <= 1", "-p", "there_is_a_leader", "--json")
     results = [run_cli(*command, *more) for more in ((), ("--without", "dead-messages", "--without", "always-armed"))]
     assert [json.loads(result.stdout)["explorations"][0]["future"][0]["states"] for result in results] == [182, 324]

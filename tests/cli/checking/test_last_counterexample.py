@@ -7,7 +7,7 @@ import pytest
 
 from oneleader.cli.checking import check as command
 from oneleader.cli.checking import last_counterexample
-from oneleader.modelcheck.base.store.earlier_runs import REUSE_VARIABLE
+from oneleader.modelcheck.base.store import earlier_runs
 from tests.cli.elections import TINY
 from tests.golden import assert_golden
 from tests.support.commands import HOLDS, VIOLATED, Result, run_cli
@@ -71,7 +71,7 @@ def test_edit_that_leaves_a_violation_beyond_the_bounds_fails_until_it_is_fixed(
 def test_only_the_same_file_is_replayed_and_only_with_reuse(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     check(tmp_path, BROKEN)
     assert list_notes(check(tmp_path, BROKEN, name="other.elect")) == []
-    monkeypatch.setenv(REUSE_VARIABLE, "0")
+    monkeypatch.setenv(earlier_runs.REUSE_VARIABLE, "0")
     assert list_notes(check(tmp_path, BROKEN)) == []
 
 
