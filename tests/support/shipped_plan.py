@@ -8,7 +8,14 @@ from oneleader.modelcheck.base.store import earlier_runs
 from oneleader.modelcheck.search import reuse  # noqa: F401 (Its remark must get the real name of the variable.)
 from tests.support.budgets import set_budgets
 
-COMMAND_TESTS = ("tests/api/", "tests/cli/", "tests/test_four_jobs.py")
+COMMAND_TESTS = (
+    "tests/api/",
+    "tests/cli/test_",
+    *(f"tests/cli/{folder}/" for folder in ("checking", "proving", "reporting", "shared", "sizing")),
+    *(f"tests/cli/nodes/test_{name}.py" for name in ("buildable", "generate", "preflight", "scope", "upgrade")),
+    "tests/test_four_jobs.py",
+)
+"""The starts of the tests' IDs. The other tests of commands are about running nodes, editing and the output."""
 OWN_REUSE_VARIABLE = "ONELEADER_TEST_REUSE"
 """Takes the place of `ONELEADER_REUSE` in this process. A new interpreter would use the machine's store, so it must
 still find reuse turned off."""
