@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import nullcontext, suppress
 from dataclasses import replace
 from functools import partial
+from typing import NamedTuple
 
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.jobs import start_on_free_core
@@ -16,8 +17,14 @@ from oneleader.modelcheck.proof.invariants.common.inferred_clauses import Propos
 from oneleader.modelcheck.proof.invariants.data.facts import Facts
 from oneleader.modelcheck.proof.invariants.data.hypotheses import derive_needs
 from oneleader.modelcheck.proof.invariants.data.learner import Learner
+from oneleader.modelcheck.proof.invariants.data.notices import declare_origins
 from oneleader.modelcheck.proof.invariants.data.obstacle import describe_obstacle
-from oneleader.modelcheck.proof.invariants.data.order import extract_spec, find_sorting, keep_all_messages
+from oneleader.modelcheck.proof.invariants.data.order import (
+    extract_spec,
+    find_sorting,
+    keep_all_messages,
+    list_possible_notices,
+)
 from oneleader.modelcheck.proof.invariants.data.proposal import propose_invariant
 from oneleader.modelcheck.proof.invariants.data.search import DataSearch, StuckError
 from oneleader.modelcheck.proof.search.attempts import (
@@ -29,7 +36,7 @@ from oneleader.modelcheck.proof.search.attempts import (
 )
 from oneleader.modelcheck.proof.search.own_clauses import add_standard_properties
 from oneleader.modelcheck.proof.search.stored_invariants import load_previous_invariant, save_invariant
-from oneleader.modelcheck.proof.trusted.clauses import append_clauses, format_clauses
+from oneleader.modelcheck.proof.trusted.clauses import ClauseDeclaration, append_clauses, format_clauses
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.trusted.result import OpenStep, Proof
@@ -47,6 +54,14 @@ SEARCHED_SIZES = (3, 5, 4, 2, 1)
 """In this order. Five processes need the most further clauses, and four then rarely need any."""
 SEED = 0
 DATA_CLAUSES = "clauses about data"
+
+
+class Variant(NamedTuple):
+    """One form of the search. Its spec includes the `origins`, which the module `notices` explains."""
+
+    facts: Facts
+    protocol: Protocol
+    origins: tuple[ClauseDeclaration, ...]
 
 
 def prove_data_properties(attempts: Attempts, emit: Callable[[Proof], None], run: RunContext) -> None:
@@ -115,34 +130,35 @@ def _find_invariant(
     """Return the invariant of as many sizes as the time allows."""
     if not (sizes := _choose_sizes(attempts, assumptions)):
         return None
-    protocol = declare_majorities(attempts.protocol)
-    setting = make_setting(protocol, sizes[0], assumptions)
     limited = run.within_cpu(budgets.DATA_SEARCH_SECONDS)
     searches: list[DataSearch] = []
     invariant = None
-    needs_all_messages = False
-    for facts in _iter_variants(extract_spec(setting)):
-        if facts.sorting.is_sorted and needs_all_messages:
+    misled: set[tuple[ClauseDeclaration, ...]] = set()
+    for facts, protocol, origins in _iter_variants(declare_majorities(attempts.protocol), sizes[0], assumptions):
+        if (facts.sorting.is_sorted and origins in misled) or (origins and not misled):
             continue
         with suppress(OutOfTimeError, StuckError):
             limited.check()
-            learner = Learner(facts, sizes, SEED, limited)
-            if violated := learner.drop_violated_worlds():
+            own_run = limited.within_cpu(limited.cpu_seconds_left / 2) if origins else limited
+            learner = Learner(facts, sizes, SEED, own_run)
+            if violated := learner.violated:
                 cause = "is false, or depends on a message without a term" if facts.sorting.is_sorted else "is false"
                 run.report(f"{NAME} suggests that {violated} {cause}")
-                needs_all_messages = True
+                misled.add(origins)
                 continue
-            if needs_all_messages and (names := facts.flow.messages_without_term):
+            if misled and not facts.sorting.is_sorted and (names := facts.flow.messages_without_term):
                 emit(replace(make_blank_proof(attempts), search_limits=(_advise_adding_term(names),)))
             searches.append(search := DataSearch(learner))
             own = [claim.name for claim in facts.flow.claims]
             # The election comes first, so that its clauses have no accidental premises about the data.
             search.add_goals([name for name in search.first_world.instances.holds if name not in own])
+            search.add_goals(search.first_world.instances.origins)
             search.prove(len(learner.worlds))
-            search.add_goals([*own, FAILURE])
+            search.add_goals([name for name in (*own, FAILURE) if name not in search.goals])
             for count, world in enumerate(learner.worlds, 1):
                 search.prove(count)
-                invariant = propose_invariant(facts, search, setting, protocol)
+                found = propose_invariant(facts, search, make_setting(protocol, sizes[0], assumptions), protocol)
+                invariant = replace(found, declarations=(*origins, *found.declarations))
                 run.report(f"{len(invariant.declarations)} clauses are inductive for {world.cluster.size} processes")
         if invariant is not None:
             break
@@ -160,12 +176,26 @@ def _advise_adding_term(messages: Sequence[str]) -> str:
     )
 
 
-def _iter_variants(spec: Protocol) -> Iterator[Facts]:
-    """Yield the quickest form of the search, one that sees the votes of earlier terms, and one without sorting."""
+def _iter_variants(protocol: Protocol, size: int, assumptions: Assumptions) -> Iterator[Variant]:
+    """Yield the forms of the search over sorted runs, then the same with origins, and then one without sorting."""
+
+    def extract(own: Protocol) -> Protocol:
+        return extract_spec(make_setting(own, size, assumptions))
+
+    spec = extract(protocol)
+    if (sorting := find_sorting(spec)) is not None:
+        yield from (Variant(facts, protocol, ()) for facts in _iter_sorted_facts(spec))
+        if origins := declare_origins(protocol, list_possible_notices(spec, sorting)):
+            extended = append_clauses(protocol, origins)
+            yield from (Variant(facts, extended, origins) for facts in _iter_sorted_facts(extract(extended)))
+    yield Variant(Facts(spec, keep_all_messages(spec)), protocol, ())
+
+
+def _iter_sorted_facts(spec: Protocol) -> Iterator[Facts]:
+    """Yield the quickest form of the search, and one that sees the votes of earlier terms."""
     if (sorting := find_sorting(spec)) is not None:
         yield (facts := Facts(spec, sorting))
         yield Facts(spec, replace(sorting, closed=sorting.closed - facts.flow.ballots, has_history=True))
-    yield Facts(spec, keep_all_messages(spec))
 
 
 def _find_open_step(search: DataSearch, run: RunContext) -> OpenStep | None:

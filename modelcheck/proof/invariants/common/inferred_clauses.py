@@ -14,6 +14,7 @@ from oneleader.spec.formatting.show import show
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import IN_EVERY_STATE, FaultKind, Network, Protocol
 
+ORIGIN_ROLE = "this value is the initial one, or comes from a message that has been sent"
 LEARNED_ROLE = "learned for one cluster size"
 """The description of each clause from the search without templates. They are too many to read, and are only counted."""
 

@@ -6,7 +6,7 @@ many clauses to track, so each is generalized from a counterexample to induction
 | Stage | Modules |
 |---|---|
 | Encode small clusters as circuits | `world` |
-| Guess how runs can be sorted | `order` |
+| Guess how runs can be sorted | `order`, `notices` |
 | Choose the atoms | `messages`, `columns`, `lists`, `comparisons`, `facts`, `atoms`, `quorum_atoms`, `frames` |
 | Evaluate them on random walks | `engine`, `samples`, `tables` |
 | Find and read CTIs | `instances`, `queries`, `counterexamples` |

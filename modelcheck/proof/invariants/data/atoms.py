@@ -16,6 +16,7 @@ from oneleader.modelcheck.proof.invariants.relational.fact import Fact, Form
 from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import Clock
 from oneleader.spec import protocol as ir
 from oneleader.spec.environment import may_be_down
+from oneleader.spec.traversal import substitute_self
 from oneleader.spec.types import BOOL, NAT, SetType, kind_of
 
 CHEAP_COST = PLAIN_COST - 1
@@ -31,6 +32,9 @@ def iter_own_atoms(facts: Facts, subject: Subject) -> Iterator[DataAtom]:
     for value in entity.lists:
         tests.append(DataAtom(comparisons.at_most(value.entries[:1], [value.read_last()]), signs=Sign.FALSE))
     yield from _drop_stamp_tests(facts, tests, fact)
+    if subject.is_process:
+        bounds = (test for column in entity.columns if column.is_durable for test in facts.iter_upper_bounds(column))
+        yield from (DataAtom(test, DEAR_COST, Sign.FALSE, Role.EXISTENCE) for test in bounds)
     if facts.sorting.is_sorted:
         yield from _iter_latest_tests(facts, fact, entity)
     if facts.sorting.has_history and subject.form is not Form.LED:
@@ -101,6 +105,7 @@ def _iter_process_atoms(facts: Facts, subject: Subject, entity: Entity) -> Itera
     if facts.sorting.is_sorted and subject.name == facts.flow.leader.kind:
         yield DataAtom(facts.test_led(process))
         yield DataAtom(facts.test_led(None), CHEAP_COST)
+    yield from (DataAtom(substitute_self(test, process)) for test in facts.flow.list_set_tests(subject.name))
     for members in (column.expression for column in entity.columns):
         if isinstance(members.type, SetType):
             yield from (DataAtom(test, DEAR_COST) for test in iter_quorum_tests(facts, subject, members))

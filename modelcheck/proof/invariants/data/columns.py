@@ -93,6 +93,7 @@ class NumberUses:
         constants: The literals with which each family is compared, or that are assigned to it.
         offsets: The literals that conditions add to its numbers.
         pairs: The pairs of families that are compared lexicographically, such as a term and a version.
+        floors: The variables of each family that a property keeps below a value of another process, as with a commit.
     """
 
     def __init__(self, flow: DataFlow) -> None:
@@ -101,6 +102,7 @@ class NumberUses:
         self.constants: defaultdict[Family | None, set[int]] = defaultdict(set)
         self.offsets: defaultdict[Family | None, set[int]] = defaultdict(set)
         self.pairs: dict[tuple[Family, Family], None] = {}
+        self.floors: defaultdict[Family | None, dict[tuple[str, str], None]] = defaultdict(dict)
         stores = [(item.handler.kind, item.statement) for item in flow.effects if isinstance(item.statement, ir.Assign)]
         values = tuple(inline_definitions(store.value, flow.protocol) for _, store in stores)
         for (kind, store), value in zip(stores, values, strict=True):
@@ -113,7 +115,10 @@ class NumberUses:
         for choice in find_nodes((flow.conditions, values), ir.Logical):
             self._record_pair(choice)
         for claim in flow.claims:
-            self._record_offsets(inline_definitions(claim.expression, flow.protocol))
+            expression = inline_definitions(claim.expression, flow.protocol)
+            self._record_offsets(expression)
+            for test in find_nodes(expression, ir.Compare):
+                self._record_floor(test)
         for effect in flow.effects:
             if effect.trigger is None or effect.trigger.message in flow.kept:
                 self._record_offsets(effect.tests)
@@ -146,6 +151,17 @@ class NumberUses:
                     self.constants[family].add(other.value)
                 if test.comparison not in EQUATIONS:
                     self.ordered.add(family)
+
+    def _record_floor(self, test: ir.Compare) -> None:
+        sides = {
+            ir.Comparison.LESS_EQUAL: (test.left, test.right),
+            ir.Comparison.GREATER_EQUAL: (test.right, test.left),
+        }
+        match sides.get(test.comparison):
+            case ir.Read() as low, ir.Read() as high if low.process != high.process and is_number(low.type):
+                location = kind_of(low.process.type), low.variable
+                if (family := self._flow.find_family(location)) != self._flow.terms:
+                    self.floors[family][location] = None
 
     def _record_offsets(self, root: object) -> None:
         for node in find_nodes(root, ir.Arithmetic):

@@ -37,7 +37,7 @@ class Facts:
     def __init__(self, protocol: ir.Protocol, sorting: Sorting) -> None:
         self.protocol = protocol
         self.sorting = sorting
-        self.flow = DataFlow(protocol, sorting.kept)
+        self.flow = DataFlow(protocol, sorting.kept, sorting.noticed)
         self.uses = NumberUses(self.flow)
         self.broadcasts = list_broadcasts(protocol)
         self.processes = [Subject(Form.PROCESS, kind.name) for kind in protocol.kinds]
@@ -107,6 +107,13 @@ class Facts:
         fact = self.get(PAST_LEADER, WITNESS_PLACE)
         tests = [equality(fact.bound[1], term), *([] if process is None else [equality(fact.bound[0], process)])]
         return fact.quantified(ir.Quantifier.EXISTS, conjoin_expressions(tests))
+
+    def iter_upper_bounds(self, column: Column) -> Iterator[ir.Expression]:
+        """Yield the conditions that a number has reached each process's value of a variable in `uses.floors`."""
+        for kind, name in self.uses.floors[column.family]:
+            anyone = self.get(Subject(Form.PROCESS, kind), WITNESS_PLACE)
+            floor = ir.Read(anyone.bound[0], name, self.protocol.kind(kind).variable(name).type)
+            yield anyone.quantified(ir.Quantifier.FORALL, at_most([floor], [column.expression]))
 
     def list_terms(self, entity: Entity) -> list[ir.Expression]:
         return [

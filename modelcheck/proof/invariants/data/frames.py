@@ -11,6 +11,7 @@ from oneleader.modelcheck.proof.invariants.data.facts import PAST_LEADER, Facts
 from oneleader.modelcheck.proof.invariants.data.quorum_atoms import QuorumAtoms
 from oneleader.modelcheck.proof.invariants.relational.fact import Form
 from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
+from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds
 from oneleader.spec.traversal import substitute_locals
 from oneleader.spec.types import kind_of
 
@@ -58,8 +59,13 @@ def build_frames(facts: Facts) -> list[DataFrame]:
 
 def _iter_shapes(facts: Facts) -> Iterator[tuple[tuple[Subject, ...], int]]:
     """Yield the facts of each frame with its cost."""
-    for length, cost in PROCESS_COSTS.items():
-        yield from ((subjects, cost) for subjects in combinations_with_replacement(facts.processes, length))
+    single = find_singleton_kinds(facts.protocol)
+    for length in PROCESS_COSTS:
+        for subjects in combinations_with_replacement(facts.processes, length):
+            # The only process of its type adds no instances, and a second variable for it would repeat the first.
+            only = [subject for subject in subjects if subject.name in single]
+            if len(set(only)) == len(only) or subjects == (Subject(Form.PROCESS, facts.flow.leader.kind),) * 2:
+                yield subjects, PROCESS_COSTS[max(length - len(only), 1)]
     for subject in (*facts.messages, PAST_LEADER):
         yield (subject,), LONE_FACT_COST
         surcharge = 3 if subject is PAST_LEADER else subject.name not in facts.broadcasts

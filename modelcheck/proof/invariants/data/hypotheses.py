@@ -36,25 +36,25 @@ def derive_needs(setting: Setting, sizes: Iterable[int], clauses: Collection[str
     lengths = {claim.name: len(list(walk_with_callees(spec, claim))) for claim in spec.properties}
     support: dict[str, dict[int, list[str]]] = {}
     implications: dict[tuple[str, str], tuple[str, ...]] = {}
-    clusters = [Cluster(spec, size, sorting, shapes) for size in sizes]
+    worlds = [Instances(facts, Cluster(spec, size, sorting, shapes)) for size in sizes]
     given: list[str] = []
-    for cluster in clusters:
-        instances = Instances(facts, cluster)
+    for instances in worlds:
         queries = Queries(instances, run)
-        parts = sorted((name for name in instances.holds if name in clauses), key=lambda name: lengths.get(name, 0))
+        parts = [name for name in instances.hypotheses if name in clauses]
+        parts.sort(key=lambda name: lengths.get(name, 0))
         given = [name for name in parts if not queries.solver.is_possible(instances.negate(name))]
-        for goal in (*parts, *queries.step_claims, FAILURE):
+        for goal in (*parts, *instances.origins, *instances.implied, *queries.step_claims, FAILURE):
             for index in range(len(instances.cluster.steps)):
                 known = support.setdefault(goal, {}).setdefault(index, [*given, *([goal] if goal in parts else [])])
                 if (added := _find_further(queries, goal, index, known, parts)) is None:
                     return None
                 known += added
-        for goal in (name for name in instances.holds if name not in parts):
+        for goal in (name for name in instances.hypotheses if name not in parts):
             known = list(implications.get(("", goal), given))
             if (added := _find_further(queries, goal, None, known, parts)) is None:
                 return None
             implications["", goal] = (*known, *added)
-    needs = {**assign_needs(setting, clusters[0].steps, support, given), **implications}
+    needs = {**assign_needs(setting, worlds[0], support, given), **implications}
     return needs | {("", MINORITY_CANNOT_ELECT): implications.get(("", LEADER_HOLDS_QUORUM), (LEADER_HOLDS_QUORUM,))}
 
 

@@ -12,6 +12,7 @@ from oneleader.modelcheck.proof.invariants.data.world.cluster import Cluster
 from oneleader.modelcheck.proof.invariants.data.world.gates import FALSE, TRUE, Bits
 from oneleader.modelcheck.proof.invariants.data.world.state import Locals, Row, State
 from oneleader.modelcheck.proof.invariants.relational.fact import Form
+from oneleader.spec.protocol import PropertyKind
 
 type Values = tuple[Bits, ...]
 """The values of the variables of one member of a frame."""
@@ -26,12 +27,23 @@ class Choice(NamedTuple):
 
 
 class Instances:
-    """The instances in one cluster. `holds` has the literal of each property about states, before the step."""
+    """The instances in one cluster.
+
+    Attributes:
+        holds: The literal of each property about states, before the step.
+        origins: The clauses that read a noticed variable. They are assumed only for each other, and for the `implied`.
+        implied: The safety properties that read one.
+        hypotheses: The other properties about states.
+    """
 
     def __init__(self, facts: Facts, cluster: Cluster) -> None:
         self.facts = facts
         self.cluster = cluster
         self.holds = encode_properties(cluster.before)
+        self.origins = cluster.sorting.list_late(cluster.protocol, PropertyKind.INVARIANT)
+        self.implied = cluster.sorting.list_late(cluster.protocol, PropertyKind.SAFETY)
+        self.hypotheses = [name for name in self.holds if name not in (*self.origins, *self.implied)]
+        self.origins_hold = cluster.circuit.all(self.holds[name] for name in self.origins)
         self.list_choices = cache(self._list_choices)
         self.list_violations = cache(self._list_violations)
         self.negate = cache(self._negate)
@@ -70,6 +82,8 @@ class Instances:
 
     def _list_violations(self, part: Part, state: State) -> list[tuple[int, ...]]:
         """Return the cubes that violate a part. That of a clause has the presence of its facts, then its literals."""
+        if isinstance(part, str) and part in self.implied:
+            return [(self.origins_hold, self.holds[part] ^ 1)]
         if not isinstance(part, DataClause):
             return [((self.holds if state is self.cluster.before else encode_properties(state))[part] ^ 1,)]
         known: dict[tuple[object, ...], int] = {}

@@ -69,13 +69,16 @@ class World:
 
     def find_violated(self) -> str | None:
         """Return a property that is false in a sample. That may be due to a message that was never sent."""
-        return next(
-            (name for name in self.instances.holds if self.samples.find(self.compile_violation(name)).size), None
-        )
+        names = (name for name in self.instances.holds if name not in self.instances.origins)
+        return next((name for name in names if self.samples.find(self.compile_violation(name)).size), None)
 
 
 class Learner:
     """The clauses of a spec, and the worlds whose samples they must satisfy. Creating it takes the first walks.
+
+    Attributes:
+        worlds: The sizes in whose samples every property holds.
+        violated: A property that is false in the samples of the first size. There are then no worlds.
 
     Raises:
         UnprovableError: The spec is not supported. It also raises the errors of `Engine`, and like `run.check`.
@@ -84,24 +87,23 @@ class Learner:
     def __init__(self, facts: Facts, sizes: Iterable[int], seed: int, run: RunContext) -> None:
         self._run = run
         shapes = Shapes()
-        clusters = [Cluster(facts.protocol, size, facts.sorting, shapes) for size in sizes]
         frames = build_frames(facts)
         engine = Engine(seed, run)
         self._finder = ClauseFinder(engine, frames)
-        self.worlds = [
-            World(index, Instances(facts, cluster), frames, engine, self._finder, run)
-            for index, cluster in enumerate(clusters)
-        ]
+        self.worlds: list[World] = []
+        self.violated: str | None = None
+        for index, size in enumerate(sizes):
+            instances = Instances(facts, Cluster(facts.protocol, size, facts.sorting, shapes))
+            world = World(index, instances, frames, engine, self._finder, run)
+            if (violated := world.find_violated()) is None:
+                self.worlds.append(world)
+            elif index == 0:
+                self.violated = violated
+                break
         self.refuted: set[DataClause] = set()
         self._checked: dict[tuple[DataClause, int], int] = {}
         """For each clause and each world, the number of blocks in which it is known to hold."""
         self._attacked: set[DataClause] = set()
-
-    def drop_violated_worlds(self) -> str | None:
-        """Leave out the sizes in whose samples a property is false. Return such a property of the first size."""
-        violated = [world.find_violated() for world in self.worlds]
-        self.worlds = [world for world, name in zip(self.worlds, violated, strict=True) if name is None]
-        return violated[0]
 
     def generalize(self, world: World, leaves: Leaves, effort: Effort) -> list[DataClause]:
         """Return some of the cheapest clauses that exclude a CTI, and hold in all samples."""
@@ -148,13 +150,13 @@ class Learner:
         """Never offer a clause again."""
         self._finder.ban(clause)
 
-    def admit(self, world: World, leaves: Leaves, index: int, properties: Iterable[str]) -> None:
-        """Take the end of a CTI to be reachable, unless a short walk from there violates one of some properties."""
+    def admit(self, world: World, leaves: Leaves, index: int, parts: Iterable[Part]) -> None:
+        """Take the end of a CTI to be reachable, unless a short walk from there violates one of some parts."""
         column = world.samples.take_step(leaves, world.cluster.steps[index])
         if column is None:
             return
         circuit = world.cluster.circuit
-        violation = world.engine.compile(circuit, [circuit.any(map(world.instances.negate, properties))])
+        violation = world.engine.compile(circuit, [circuit.any(map(world.instances.negate, parts))])
         if not world.samples.find(violation, among=world.samples.walk(spread(column), rounds=40, snapshots=20)).size:
             world.tables.remember(column)
 

@@ -7,20 +7,24 @@ from oneleader.modelcheck.proof.invariants.relational.number_families import TOK
 from oneleader.modelcheck.proof.trusted.effects import Effect, list_effects
 from oneleader.spec import protocol as ir
 from oneleader.spec.analysis.own_quorum import QUORUM
-from oneleader.spec.traversal import find_nodes, find_reads, inline_definitions
-from oneleader.spec.types import BOOL
+from oneleader.spec.traversal import contains_node, find_nodes, find_reads, inline_definitions, walk_nodes
+from oneleader.spec.types import BOOL, SetType
 
 type Family = frozenset[Place]
 
 
 class DataFlow:
-    """The flow of data through a spec with a leader. Clauses may mention only the messages that are `kept`."""
+    """The flow of data through a spec with a leader.
 
-    def __init__(self, protocol: ir.Protocol, kept: Collection[str]) -> None:
+    Clauses may mention only the messages that are `kept`, and none of the `noticed` variables.
+    """
+
+    def __init__(self, protocol: ir.Protocol, kept: Collection[str], noticed: Collection[tuple[str, str]] = ()) -> None:
         assert protocol.leader is not None
         self.protocol = protocol
         self.leader = protocol.leader
         self.kept = kept
+        self._noticed = noticed
         self.claims = tuple(
             claim for claim in protocol.properties if claim.kind in (*ir.IN_EVERY_STATE, ir.PropertyKind.STEP)
         )
@@ -68,9 +72,19 @@ class DataFlow:
         tests = dict.fromkeys((*(item.expression for item in self.claims), *(t for e in self.effects for t in e.tests)))
         return tuple(inline_definitions(test, self.protocol, quorums) for test in tests)
 
+    def list_set_tests(self, kind: str) -> list[ir.Compare | ir.Subset]:
+        """Return the guards that compare several sets of a process, such as a confirmed one and a pending one."""
+        guards = tuple(effect.tests for effect in self.effects if effect.handler.kind == kind)
+        tests = (node for node in walk_nodes(guards) if isinstance(node, ir.Compare | ir.Subset))
+        about_sets = (
+            test for test in tests if isinstance(test.left.type, SetType) and not contains_node(test, ir.Local)
+        )
+        return list(dict.fromkeys(test for test in about_sets if len(find_reads(self.protocol, test)) > 1))
+
     def is_live(self, kind: str, variable: ir.Variable) -> bool:
         """Return whether clauses may mention a variable."""
-        return variable.type != BOOL or (kind, variable.name) in self._reads
+        location = kind, variable.name
+        return location not in self._noticed and (variable.type != BOOL or location in self._reads)
 
     @cached_property
     def _reads(self) -> set[tuple[str, str]]:

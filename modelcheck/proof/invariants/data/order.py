@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.invariants.common.atom import equality
+from oneleader.modelcheck.proof.invariants.data.notices import list_written
 from oneleader.modelcheck.proof.invariants.data.world.cluster import Cluster
 from oneleader.modelcheck.proof.invariants.data.world.domain import UP
 from oneleader.modelcheck.proof.invariants.data.world.gates import Bits
@@ -52,12 +53,19 @@ def keep_all_messages(protocol: ir.Protocol) -> Sorting:
 
 @lru_cache(maxsize=8)
 def find_sorting(protocol: ir.Protocol) -> Sorting | None:
-    """Return None if a process type has no number that only grows, or a property mentions a free message.
+    """Return None if a process type has no number that only grows, or a property mentions a pre-vote or the like.
 
     Raises:
         UnprovableError: The circuit does not support the spec.
     """
     return _Guess(protocol).find_sorting()
+
+
+def list_possible_notices(protocol: ir.Protocol, sorting: Sorting) -> set[str]:
+    """Return the free messages whose handlers leave the clocks and the leader alone."""
+    election = find_reads(protocol, protocol.leader) | {(item.kind, item.variable) for item in sorting.order.all_clocks}
+    free = (message.name for message in protocol.messages if message.name not in sorting.kept)
+    return {name for name in free if election.isdisjoint(list_written(protocol, [name]))}
 
 
 class _Guess:
@@ -102,18 +110,26 @@ class _Guess:
         others = (message.name for message in self._protocol.messages if message.name not in stamped)
         answers = (name for name in others if all(self._is_reply(draft, send) for send in self._iter_sends(name)))
         replies = () if order.layers else tuple(answers)
-        kept = tuple(item.name for item in self._protocol.messages if item.name in stamped or item.name in replies)
         claims = [
             claim for claim in self._protocol.properties if claim.kind in (*ir.IN_EVERY_STATE, ir.PropertyKind.STEP)
         ]
-        if not self._list_mentioned(claims) <= set(kept):
+        notices = frozenset(self._list_mentioned(claims) - {*stamped, *replies})
+        if not notices <= list_possible_notices(self._protocol, draft):
             return None
+        kept = tuple(item.name for item in self._protocol.messages if item.name in (*stamped, *replies, *notices))
         about_old_terms = self._list_mentioned([claim for claim in claims if not self._is_about_latest(claim)])
         deliveries = self._cluster.steps[: len(self._protocol.messages)]
         closed = (
             step.name for step in deliveries if step.name in stamped - about_old_terms and self._is_closed(draft, step)
         )
-        return replace(draft, kept=kept, order=replace(order, replies=replies), closed=frozenset(closed))
+        return replace(
+            draft,
+            kept=kept,
+            order=replace(order, replies=replies),
+            closed=frozenset(closed),
+            notices=notices,
+            noticed=list_written(self._protocol, notices),
+        )
 
     def _keep_inductive(self, lemmas: Sequence[ir.Expression]) -> tuple[ir.Expression, ...]:
         """Return those of some conditions that hold initially, and that each step preserves."""

@@ -3,12 +3,14 @@
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import reduce
+from itertools import chain
 
 from oneleader.modelcheck.proof.invariants.common.atom import conjoin_expressions, equality
 from oneleader.modelcheck.proof.invariants.common.inferred_clauses import ProposedInvariant
 from oneleader.modelcheck.proof.invariants.data.clause import Condition, DataClause, Part, Role
 from oneleader.modelcheck.proof.invariants.data.comparisons import at_most
 from oneleader.modelcheck.proof.invariants.data.facts import Facts
+from oneleader.modelcheck.proof.invariants.data.instances import Instances
 from oneleader.modelcheck.proof.invariants.data.search import DataSearch
 from oneleader.modelcheck.proof.invariants.data.world.step import Step
 from oneleader.modelcheck.proof.invariants.printing.clause_names import describe_data_clause
@@ -65,15 +67,20 @@ def propose_invariant(facts: Facts, search: DataSearch, setting: Setting, protoc
         }
         for goal in needed
     }
-    invariant = [name for name in search.goals if name in search.first_world.instances.holds]
+    instances = search.first_world.instances
+    invariant = [name for name in search.goals if name in instances.hypotheses]
     invariant += (item.name for item in declarations)
     entry = [facts.sorting.order.entry] if facts.sorting.is_sorted else []
-    return ProposedInvariant(tuple(declarations), (*invariant, *entry), assign_needs(setting, steps, support, given))
+    needs = assign_needs(setting, instances, support, given)
+    return ProposedInvariant(tuple(declarations), (*invariant, *entry, *instances.origins), needs)
 
 
-def assign_needs(setting: Setting, steps: Sequence[Step], support: Support, given: Sequence[str]) -> Needs:
+def assign_needs(setting: Setting, instances: Instances, support: Support, given: Sequence[str]) -> Needs:
     """Give each step of the proof the hypotheses of the cluster's step that includes it. An order needs the `given`."""
     needs: dict[tuple[str, str], tuple[str, ...]] = {("", MINORITY_CANNOT_ELECT): (LEADER_HOLDS_QUORUM,)}
+    steps = instances.cluster.steps
+    for goal in instances.implied:
+        needs["", goal] = tuple(dict.fromkeys(chain(instances.origins, *support[goal].values())))
     for unit in encode_steps(setting, base_view(setting)):
         indices = [
             at for at, step in enumerate(steps) if f"{unit.name} ".startswith(f"{step.name} ") and " " in step.name
@@ -82,7 +89,8 @@ def assign_needs(setting: Setting, steps: Sequence[Step], support: Support, give
         indices = indices or [at for at, step in enumerate(steps) if any(item.point == point for item in step.handlers)]
         needs |= {(unit.name, goal): tuple(given) for goal in (CLOCK_DOES_NOT_FALL, SENDS_ARE_IN_ORDER)}
         for goal, known in support.items():
-            needs[unit.name, goal] = tuple(dict.fromkeys(name for at in indices for name in known.get(at, ())))
+            origins = instances.origins if goal in instances.origins else ()
+            needs[unit.name, goal] = tuple(dict.fromkeys(chain(origins, *(known.get(at, ()) for at in indices))))
     return needs
 
 

@@ -44,6 +44,10 @@ class Queries:
         step = cluster.steps[index]
         if goal == FAILURE:
             return [cluster.taken[index], step.enabled, step.fails]
+        if goal in self._instances.implied:
+            return []
+        if goal in self._instances.origins:
+            return [cluster.taken[index], step.enabled, step.fails ^ 1, step.is_sent, self._instances.origins_hold]
         is_in_order = cluster.is_in_order(step) if self._is_sorted(goal) else TRUE
         return [cluster.taken[index], step.enabled, step.fails ^ 1, is_in_order]
 
@@ -82,6 +86,8 @@ class Queries:
             return [(TRUE,)]
         if isinstance(goal, str) and goal in self.step_claims:
             return [(encode_step_violation(cluster, self.step_claims[goal]),)]
+        if goal in self._instances.implied:
+            return self._instances.list_violations(goal, cluster.before)
         old = set(self._instances.list_violations(goal, cluster.before))
         return [cube for cube in self._instances.list_violations(goal, cluster.after) if cube not in old]
 

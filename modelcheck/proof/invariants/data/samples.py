@@ -137,7 +137,7 @@ class Samples:
             after, fits = cluster.take(step)
             new = self._list_bits(after)
             changed = new != self._layout
-            is_enabled = cluster.circuit.all((step.enabled, step.fails ^ 1, fits, cluster.is_in_order(step)))
+            is_enabled = cluster.circuit.both(cluster.may_walk(step), fits)
             code = self._lend(self._engine.compile(cluster.circuit, [is_enabled, *new[changed]]).code)
             targets = self._lend(np.array([0, *self._layout[changed] >> 1], np.int32))
             is_free = step.pace is Pace.DELIVERY and step.name not in cluster.sorting.kept

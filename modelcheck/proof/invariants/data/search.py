@@ -70,7 +70,7 @@ class DataSearch:
 
     def add_goals(self, names: Sequence[str]) -> None:
         self.goals += names
-        self._live |= dict.fromkeys(name for name in names if name in self.first_world.instances.holds)
+        self._live |= dict.fromkeys(name for name in names if name in self.first_world.instances.hypotheses)
 
     def prove(self, world_count: int) -> None:
         """Make the goals inductive in the first worlds, in one after another. Raises StuckError."""
@@ -180,7 +180,8 @@ class DataSearch:
         if not isinstance(goal, DataClause):
             raise StuckError(goal)
         self._abandon(goal)
-        self._learner.admit(world, leaves, step, (name for name in self._live if isinstance(name, str)))
+        likely = [part for part in self.list_needed() if part in self._live and get_cost(part) <= LIKELY_COST]
+        self._learner.admit(world, leaves, step, likely)
         self._drop_refuted()
         return []
 

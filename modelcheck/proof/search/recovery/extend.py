@@ -5,10 +5,10 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import lru_cache, partial
-from itertools import takewhile
+from itertools import dropwhile, takewhile
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext, make_plain_run
-from oneleader.modelcheck.proof.invariants.common.inferred_clauses import LEARNED_ROLE, merge_clauses
+from oneleader.modelcheck.proof.invariants.common.inferred_clauses import LEARNED_ROLE, ORIGIN_ROLE, merge_clauses
 from oneleader.modelcheck.proof.search.attempts import ProofOptions, count_proved_sizes
 from oneleader.modelcheck.proof.search.recovery.goals import is_provable, prove_goal
 from oneleader.modelcheck.proof.search.recovery.lemmas import (
@@ -145,10 +145,16 @@ def list_recovery_clauses(proof: Proof) -> tuple[str, ...]:
     Learned clauses have too many instances. Those about sorted runs say little about a node in an earlier term.
     """
     unused = {clause.name for clause in proof.inferred if clause.role == LEARNED_ROLE}
-    if has_order_entry(proof.clauses) and proof.reduced is not None and not is_order_entry(proof.clauses[-1]):
+    if proof.reduced is not None and _has_election_clauses(proof):
         about_sorted_runs = takewhile(lambda name: not is_order_entry(name), proof.clauses)
         unused |= {clause.name for clause in proof.inferred}.intersection(about_sorted_runs)
     return tuple(name for name in proof.clauses if name not in unused)
+
+
+def _has_election_clauses(proof: Proof) -> bool:
+    """Return whether a proof over sorted runs has been extended with clauses that describe every term."""
+    later = set(dropwhile(lambda name: not is_order_entry(name), proof.clauses))
+    return any(clause.name in later and clause.role != ORIGIN_ROLE for clause in proof.inferred)
 
 
 def instantiate(proof: Proof, size: int | None) -> tuple[Setting, Sequence[StatePredicate]]:
@@ -197,7 +203,7 @@ def _add_lemmas(proof: Proof, wanted: ProofOptions, run: RunContext) -> Proof | 
 
 def _add_election_clauses(proof: Proof, wanted: ProofOptions, run: RunContext) -> Proof:
     """Give a proof over sorted runs the clauses of its reduced proof, which describe every term."""
-    if proof.reduced is None or not proof.clauses or not is_order_entry(proof.clauses[-1]):
+    if proof.reduced is None or not has_order_entry(proof.clauses) or _has_election_clauses(proof):
         return proof
     with suppress(UnprovableError, SpecError):
         added = merge_clauses(proof.original, proof.reduced.inferred, taken=proof.clauses)

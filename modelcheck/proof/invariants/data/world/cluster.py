@@ -16,6 +16,8 @@ from oneleader.spec.environment import RECOVERY, ProcessStep, StateLoss, may_be_
 
 LINKS = "/links"
 LED = "/led"
+RARE_BITS = 6
+"""A walk delivers a notice that was never sent if this many random bits are set."""
 
 
 class Place(NamedTuple):
@@ -52,6 +54,7 @@ class Cluster:
         self.valid += [self.before.evaluate(lemma, {}) for lemma in sorting.lemmas]
         self.bit_count = self.circuit.leaf_count
         self._evicted = self.domain.draw_case(SLOTS)
+        self._is_rare = self.circuit.all(self.circuit.add_leaf() for _ in range(RARE_BITS if sorting.notices else 0))
         self.steps = list(self._iter_steps())
         self.initial = self._create_initial_state()
         self.is_initial = self.circuit.all(self._iter_assumptions(self.initial))
@@ -70,6 +73,11 @@ class Cluster:
 
     def is_in_order(self, step: Step) -> int:
         return self.circuit.less(self.read_key(step), self.network.read_latest(self.before)) ^ 1
+
+    def may_walk(self, step: Step) -> int:
+        """Return the literal that a random walk takes a step. Frequent unsent notices would block the real ones."""
+        is_likely = self.circuit.either(step.is_sent, self._is_rare)
+        return self.circuit.all((step.enabled, step.fails ^ 1, self.is_in_order(step), is_likely))
 
     def take(self, step: Step, before: State | None = None) -> tuple[State, int]:
         """Return the state after a step in the form of `before`, and the literal that its messages fit."""
@@ -225,6 +233,8 @@ class Cluster:
             may_arrive = circuit.either(may_arrive, circuit.less(self.read_key(step), stamp))
             if message.name in self.sorting.closed:
                 may_arrive = circuit.either(may_arrive, circuit.less(stamp, self.network.read_latest(self.before)))
-        if message.name in self.sorting.kept:
+        if message.name in self.sorting.notices:
+            step.is_sent = may_arrive
+        elif message.name in self.sorting.kept:
             step.require(may_arrive)
         return step

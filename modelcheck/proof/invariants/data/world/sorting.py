@@ -7,7 +7,7 @@ from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import Clock, O
 from oneleader.spec import protocol as ir
 from oneleader.spec.analysis.step_properties import reads_of_step
 from oneleader.spec.immutable import immutable
-from oneleader.spec.traversal import walk_with_callees
+from oneleader.spec.traversal import find_reads, walk_with_callees
 
 NO_ORDER = Order(())
 
@@ -22,6 +22,8 @@ class Sorting:
         event_clocks: The clock of each event that belongs to a layer.
         sender_clocks: The same for the steps that send each message.
         lemmas: Inductive conditions on single processes, without which a stamp might differ from the clock.
+        notices: The kept messages without a term. They may arrive unsent, but do not affect the election.
+        noticed: The variables that their handlers assign, each with its process type.
         has_history: Whether atoms may refer to the messages and the leaders of earlier terms.
     """
 
@@ -31,6 +33,8 @@ class Sorting:
     event_clocks: Mapping[str, Clock] = field(default_factory=dict)
     sender_clocks: Mapping[str, Clock] = field(default_factory=dict)
     lemmas: tuple[ir.Expression, ...] = ()
+    notices: frozenset[str] = frozenset()
+    noticed: frozenset[tuple[str, str]] = frozenset()
     has_history: bool = False
 
     @property
@@ -50,6 +54,14 @@ class Sorting:
     def find_implied_field(self, message: str) -> int | None:
         """Return the index of a closed message's stamp, which a state need not store."""
         return self.order.find_stamp(message) if message in self.closed else None
+
+    def list_late(self, protocol: ir.Protocol, kind: ir.PropertyKind) -> tuple[str, ...]:
+        """Return the properties of a kind that read a noticed variable, and so are false in sorted runs.
+
+        An `invariant` among them needs an ordinary induction, and a `safety` property must follow from the invariant.
+        """
+        claims = (claim for claim in protocol.properties if claim.kind is kind)
+        return tuple(claim.name for claim in claims if self.noticed & find_reads(protocol, claim))
 
     def is_local(self, protocol: ir.Protocol, claim: ir.Property) -> bool:
         """Predict whether the rule lets a step property assume that the step is in order."""

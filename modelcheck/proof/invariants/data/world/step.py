@@ -15,6 +15,7 @@ from oneleader.modelcheck.proof.invariants.data.world.gates import (
     make_optional,
 )
 from oneleader.modelcheck.proof.invariants.data.world.state import SELF, Locals, State
+from oneleader.modelcheck.proof.trusted.scope import find_singleton_kinds
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
 from oneleader.spec.traversal import find_nodes
@@ -32,9 +33,10 @@ class Pace(IntEnum):
 
 
 def list_broadcasts(protocol: ir.Protocol) -> frozenset[str]:
-    """Return the messages that are only ever broadcast, so that their receiver says nothing."""
+    """Return the messages that are only ever broadcast to several processes, so that their receiver says nothing."""
     addressed = {send.message for send in find_nodes(protocol.routines, ir.Send)}
-    return frozenset(message.name for message in protocol.messages) - addressed
+    single = find_singleton_kinds(protocol)
+    return frozenset(message.name for message in protocol.messages if message.receiver not in single) - addressed
 
 
 class Step:
@@ -46,6 +48,7 @@ class Step:
         handlers: The handlers that may run.
         sender: The sender of the message that arrives, if one does.
         arguments: The fields of that message, or the arguments of an input.
+        is_sent: The literal that this message is in flight, if it is a notice.
     """
 
     def __init__(self, start: State, kind: str, name: str, pace: Pace, kept: Sequence[str], me: int = 0) -> None:
@@ -60,6 +63,7 @@ class Step:
         self.handlers: list[ir.Handler] = []
         self.sender: tuple[int, ...] = ()
         self.arguments: tuple[Bits, ...] = ()
+        self.is_sent = TRUE
         self._kept = kept
         self._domain = start.domain
         self._circuit = start.domain.circuit

@@ -11,7 +11,6 @@ import pytest
 from oneleader import __version__, api
 from oneleader.addons.export.instance import InexpressibleError
 from oneleader.addons.export.lean_export import build_unbounded_instance, export_theory
-from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.run import RunCancelledError, RunContext
 from oneleader.modelcheck.proof import data_proofs, induction
 from oneleader.modelcheck.proof.data_proofs import prove_data_properties
@@ -22,7 +21,6 @@ from oneleader.modelcheck.proof.invariants.data.learner import Learner
 from oneleader.modelcheck.proof.invariants.data.messages import DataFlow
 from oneleader.modelcheck.proof.invariants.data.order import find_sorting
 from oneleader.modelcheck.proof.invariants.data.search import DataSearch, StuckError
-from oneleader.modelcheck.proof.search import own_clauses
 from oneleader.modelcheck.proof.search.attempts import Attempts, ProofOptions, make_setting
 from oneleader.modelcheck.proof.search.stored_invariants import save_invariant
 from oneleader.modelcheck.proof.trusted.accounting import safety
@@ -30,37 +28,17 @@ from oneleader.modelcheck.proof.trusted.clauses import format_clauses
 from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import has_order_entry
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from oneleader.modelcheck.semantics.properties import FAILURE
+from tests.modelcheck.proof.invariants.data.support import ACKED, EDITS, OWN, RUN, search
 from tests.paths import ROOT
 
 pytestmark = pytest.mark.slow
 
-RUN = RunContext(jobs=1)
-ACKED = Path(__file__).with_name("acked.elect").read_text(encoding="utf-8")
 MATCHING = Path(__file__).with_name("matching.elect").read_text(encoding="utf-8")
-OWN = "nothing_is_lost"
-EDITS = [(" and position >= lsn", ""), ("if quorum(holders):", "if peer == self:")]
 ANNOUNCEMENTS = """
 message announce(position: nat)
 action publish: broadcast announce(safe)
 on announce(position) from sender: safe := max(safe, min(position, lsn))
 """
-
-
-@pytest.fixture(scope="module", autouse=True)
-def _lift_budgets():
-    with pytest.MonkeyPatch.context() as patch:
-        for name in ("DATA_SEARCH", "DATA_PROOF", "PREVIOUS_DATA_CLAUSES", "LAST_COUNTEREXAMPLE"):
-            patch.setattr(budgets, f"{name}_SECONDS", 3600.0)
-        patch.setattr(own_clauses, "HYPOTHESES_SECONDS", 3600.0)
-        yield
-
-
-def search(protocol, sizes, **options):
-    """Return the proofs that the search emits, and its lines of progress."""
-    proofs, lines = [], []
-    attempts = Attempts(protocol, ProofOptions(sizes, seconds=600.0, **options), resolve_assumptions(protocol))
-    prove_data_properties(attempts, proofs.append, RunContext(jobs=1, report=lines.append))
-    return proofs, lines
 
 
 @pytest.fixture(scope="module")
@@ -215,6 +193,11 @@ def test_election_is_also_proved_without_sorting(monkeypatch):
 def test_logs_match_only_if_followers_ignore_old_leaders():
     assert search(api.parse(MATCHING), (3,))[0][-1].proved
     assert search(api.parse(MATCHING.replace("sender if t == term and", "sender if")), (3,))[0] == []
+
+
+def test_controller_that_keeps_a_set_of_replicas_in_sync_is_proved():
+    text = (ROOT / "bench/specs/application_data/unseen/in_sync_replicas.elect").read_text(encoding="utf-8")
+    assert search(api.parse(text), (3,))[0][-1].proved
 
 
 def test_length_of_a_log_is_not_a_term():
