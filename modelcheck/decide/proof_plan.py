@@ -137,25 +137,50 @@ def _needs_timely_runs(inquiry: Inquiry) -> bool:
     return bool(has_claims) and task.purpose.is_standalone and not task.options.search and task.has_proved_size
 
 
+def _finish_first_check(inquiry: Inquiry, run: RunContext) -> End | Reason:
+    """Use the time in which another core adds recovery to its safety proof."""
+    stored = inquiry.task.stored
+    assert stored is not None
+    stored.wait_for_safety(run)
+    if stored.safety is None:
+        return Reason.INCONCLUSIVE
+    with suppress(OutOfTimeError):
+        if _run_next_check(inquiry, stored.safety, run.within_cpu(budgets.LATE_CHECKS_SECONDS)) is End.DECIDED:
+            return End.DECIDED
+    inquiry.finished_checks = 1
+    return Reason.INCONCLUSIVE
+
+
+def _lacks_first_check(inquiry: Inquiry) -> bool:
+    task = inquiry.task
+    is_open = bool(task.original.checks) and not inquiry.finished_checks and _is_live(inquiry)
+    return is_open and task.stored is not None and task.purpose.is_standalone
+
+
 def _run_other_checks(inquiry: Inquiry, run: RunContext) -> End | Reason:
-    """Clauses about messages disable reductions, so these larger checks run without the user's clauses."""
     task, proof = inquiry.task, inquiry.task.best_proof
     assert proof is not None
-    run, seconds = inquiry.request.listener.on_proof(proof, run), budgets.PREFLIGHT_CHECK_SECONDS
-    facts = state_safety(proof.attribute_to(task.original)) if task.has_own_assumptions else []
-    proofs = [fact for fact in facts if isinstance(fact, Proved)]
+    run = inquiry.request.listener.on_proof(proof, run)
     with suppress(OutOfTimeError):
         while _has_other_checks(inquiry) and inquiry.liveness_failure is None:
-            checks = [task.original.checks[inquiry.finished_checks]]
-            if inquiry.finished_checks:
-                checks = derived_checks.drop_larger_sizes(checks, task.options.sizes)
-            violation = refutation.explore_requested_sizes(
-                task.blank, task.violation_sizes, seconds, run, checks, inquiry.verdicts.append, proofs
-            )
-            if _note_violation(violation, inquiry) is End.DECIDED:
+            if _run_next_check(inquiry, proof, run) is End.DECIDED:
                 return End.DECIDED
-            inquiry.finished_checks += 1
     return _end((proof, inquiry.liveness_failure or task.failure), inquiry)
+
+
+def _run_next_check(inquiry: Inquiry, proof: Proof, run: RunContext) -> End | Reason:
+    """Clauses about messages disable reductions, so these larger checks run without the user's clauses."""
+    task = inquiry.task
+    facts = state_safety(proof.attribute_to(task.original)) if task.has_own_assumptions else []
+    proofs = [fact for fact in facts if isinstance(fact, Proved)]
+    checks = [task.original.checks[inquiry.finished_checks]]
+    if inquiry.finished_checks:
+        checks = derived_checks.drop_larger_sizes(checks, task.options.sizes)
+    violation = refutation.explore_requested_sizes(
+        task.blank, task.violation_sizes, budgets.PREFLIGHT_CHECK_SECONDS, run, checks, inquiry.verdicts.append, proofs
+    )
+    inquiry.finished_checks += 1
+    return _note_violation(violation, inquiry)
 
 
 def _has_other_checks(inquiry: Inquiry) -> bool:
@@ -247,6 +272,7 @@ FIRST_STEPS: tuple[Step, ...] = (
     Strategy(
         "looking for a violation that an earlier command has found", _replay_known_run, _may_replay, goal=VIOLATION
     ),
+    Strategy("finishing the spec's first check", _finish_first_check, _lacks_first_check, goal=prove.SAFETY),
     _ask_prover(prove.TRY_STORED_INVARIANTS, _is_live),
 )
 

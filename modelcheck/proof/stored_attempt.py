@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.cpu_budget import CpuBudget
-from oneleader.modelcheck.base.jobs import Job, has_free_core, start_on_free_core
+from oneleader.modelcheck.base.jobs import RESULT_POLL_SECONDS, Job, has_free_core, start_on_free_core
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.base.store.earlier_runs import may_reuse
 from oneleader.modelcheck.proof.induction import prove_about_data, starts_with_data
@@ -37,11 +37,21 @@ class _Result(NamedTuple):
     has_searched: bool
 
 
+class _Safety(NamedTuple):
+    """The result of the search, to which the other core goes on to add the recovery proofs."""
+
+    proof: Proof
+
+
+type _News = Proof | _Safety | _Result
+
+
 class StoredAttempt:
     """The proof from a stored invariant and its recovery proof, which may run while the first check does.
 
     Attributes:
         has_searched: Whether the other core has gone on with the search for clauses about data.
+        safety: The proof that this search has found, before any recovery proof.
     """
 
     def __init__(
@@ -54,9 +64,10 @@ class StoredAttempt:
         self._add_recovery = add_recovery
         self.previous = previous
         self.has_searched = False
+        self.safety: Proof | None = None
         self._protocol = protocol
         self._options = options
-        self._job: Job[Proof | _Result] | None = None
+        self._job: Job[_News] | None = None
         self._result: _Result | None = None
         self._cleanup = ExitStack()
 
@@ -82,6 +93,13 @@ class StoredAttempt:
 
         return replace(run, on_poll=poll) if may_search else run
 
+    def wait_for_safety(self, run: RunContext) -> None:
+        """Wait until the other core has ended, or only has recovery left to prove. Raises like `run.check`."""
+        while self._job is not None and not self._job.is_done and self.safety is None and self._result is None:
+            run.check()
+            time.sleep(RESULT_POLL_SECONDS)
+            self._receive(self._job.take())
+
     def finish(self, run: RunContext) -> Proof | None:
         """Return a sufficient proof if there is one. The observer receives all results before that."""
         job = self._job
@@ -97,14 +115,18 @@ class StoredAttempt:
         self._job = None
         self._cleanup.close()
 
-    def _receive(self, news: Iterable[Proof | _Result]) -> None:
+    def _receive(self, news: Iterable[_News]) -> None:
         for item in news:
-            if isinstance(item, _Result):
-                self._result = item
-                return
-            self._options.observer.on_proof(item)
+            match item:
+                case _Result():
+                    self._result = item
+                    return
+                case _Safety(proof):
+                    self.safety = proof
+                case Proof():
+                    self._options.observer.on_proof(item)
 
-    def _prove_ahead(self, may_search: bool, emit: Callable[[Proof | _Result], None], run: RunContext) -> None:
+    def _prove_ahead(self, may_search: bool, emit: Callable[[_News], None], run: RunContext) -> None:
         allowance = CpuBudget(budgets.PROOF_AHEAD_SECONDS)
         options = replace(self._options, observer=Observer(emit))
         if (proof := self._prove(options, run)) is not None or not may_search:
@@ -113,6 +135,8 @@ class StoredAttempt:
         with suppress(OutOfTimeError):
             limited = run.until((time.monotonic() + options.search_deadline) / 2)
             proof = prove_about_data(self._protocol, replace(options, reuses_invariant=may_reuse(run)), limited)
+        if proof is not None:
+            emit(_Safety(proof))
         options = options.limit_recovery(allowance)
         emit(_Result(proof and self._add_recovery(proof, options, run), has_searched=True))
 
