@@ -47,7 +47,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.lowering.resizing import USUAL_SIZES, find_sized_index, resize_rows
 from oneleader.spec.protocol import Check, PropertyKind, Protocol
 
-NEEDED_PROOF_FACTOR = 3
+NEEDED_PROOF_FACTOR = 4
 """How much longer the prover may search if a node could otherwise not start at one of the sizes, or for data."""
 SLOW_MESSAGES = "a message that takes longer than its `delay`, which no node can enforce"
 
