@@ -99,6 +99,7 @@ RUNS = {
     "nodes.register": TinyRun("--nodes 3 --writes 5 --runs 1", has_goals=True),
     "nodes.register_faults": TinyRun("--faults 1", saves=False, expected_output="Linearizable"),
     "nodes.slow_disks": TinyRun("--trials 1 --sync-ms 1 --without-etcd", expected_output="oneleader"),
+    "prover.ablation": TinyRun("IC3 --seconds 2", expected_output="Proved without this one"),
     "prover.ported": TinyRun("two_phase_commit", expected_output="any number"),
     "prover.proofs": TinyRun(
         "--runs 1",
