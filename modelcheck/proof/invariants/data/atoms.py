@@ -106,6 +106,7 @@ def _iter_process_atoms(facts: Facts, subject: Subject, entity: Entity) -> Itera
         yield DataAtom(facts.test_led(process))
         yield DataAtom(facts.test_led(None), CHEAP_COST)
     yield from (DataAtom(substitute_self(test, process)) for test in facts.flow.list_set_tests(subject.name))
+    yield from map(DataAtom, dict.fromkeys(facts.flow.iter_claim_tests(process)))
     for members in (column.expression for column in entity.columns):
         if isinstance(members.type, SetType):
             yield from (DataAtom(test, DEAR_COST) for test in iter_quorum_tests(facts, subject, members))

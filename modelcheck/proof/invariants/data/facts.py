@@ -84,7 +84,7 @@ class Facts:
     ) -> Iterator[tuple[str, ir.Expression]]:
         """Yield each message that is addressed to one process, with each condition that a process has sent one.
 
-        A closed message is of the latest term. Any other is of a term that the receiver has stored, or of the `token`.
+        A closed message is of the latest term. Any other has a number that the receiver has stored, or the `token`.
         """
         for subject in (subject for subject in self.messages if subject.name not in self.broadcasts):
             message = self.get(subject, WITNESS_PLACE)
@@ -93,12 +93,9 @@ class Facts:
             tests = [self.test_link(message, sender, receiver)] if subject.name in self.sorting.closed else []
             if tests and token is not None:
                 continue
-            if not tests and self.sorting.has_history:
+            if not tests:
                 ends = list(map(equality, message.bound, (sender, receiver)))
-                pairs = product(
-                    self.list_terms(describe_fact(self.flow, message))[:1],
-                    self.list_terms(describe_process(self.flow, receiver)) if token is None else [token],
-                )
+                pairs = self._iter_subjects(describe_fact(self.flow, message), receiver, token)
                 tests = [conjoin_expressions([*ends, equality(*pair)]) for pair in pairs]
             yield from ((subject.name, message.quantified(ir.Quantifier.EXISTS, test)) for test in tests)
 
@@ -119,6 +116,17 @@ class Facts:
         return [
             item.expression for item in entity.columns if item.family == self.flow.terms and item.expression.type == NAT
         ]
+
+    def _iter_subjects(
+        self, message: Entity, receiver: ir.Local, token: ir.Local | None
+    ) -> Iterator[tuple[ir.Expression, ir.Expression]]:
+        """Pair the field that says what a message is about with the values from which its receiver may know that."""
+        own = describe_process(self.flow, receiver)
+        if terms := self.list_terms(message)[:1]:
+            if self.sorting.has_history:
+                yield from product(terms, self.list_terms(own) if token is None else [token])
+        elif token is None and (field := next((item for item in message.columns if item.family), None)):
+            yield from ((field.expression, item.expression) for item in own.columns if item.family == field.family)
 
     def _test_latest(self, term: ir.Expression) -> ir.Expression:
         tests = []

@@ -1,13 +1,23 @@
 """Find out which variables matter to the data of an election, and what part each message plays."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from functools import cache, cached_property, partial
 
 from oneleader.modelcheck.proof.invariants.relational.number_families import TOKEN, Place, find_family
 from oneleader.modelcheck.proof.trusted.effects import Effect, list_effects
 from oneleader.spec import protocol as ir
 from oneleader.spec.analysis.own_quorum import QUORUM
-from oneleader.spec.traversal import contains_node, find_nodes, find_reads, inline_definitions, walk_nodes
+from oneleader.spec.traversal import (
+    contains_node,
+    find_nodes,
+    find_reads,
+    inline_definitions,
+    list_free_locals,
+    substitute_locals,
+    walk_expression,
+    walk_nodes,
+    walk_with_callees,
+)
 from oneleader.spec.types import BOOL, SetType
 
 type Family = frozenset[Place]
@@ -81,6 +91,18 @@ class DataFlow:
         )
         return list(dict.fromkeys(test for test in about_sets if len(find_reads(self.protocol, test)) > 1))
 
+    def iter_claim_tests(self, process: ir.Local) -> Iterator[ir.Expression]:
+        """Yield the parts of safety properties that describe one process with a quantifier, which no other atom has."""
+        for claim in (claim for claim in self.claims if claim.kind is ir.PropertyKind.SAFETY):
+            if not find_reads(self.protocol, claim).isdisjoint(self._noticed):
+                continue
+            for test in _iter_inner_tests(claim.expression):
+                free = list_free_locals(test)
+                is_about_one = [local.type for local in free] == [process.type] and not contains_node(test, ir.Self)
+                nodes = walk_with_callees(self.protocol, test)
+                if is_about_one and any(isinstance(node, ir.Quantification) for node in nodes):
+                    yield substitute_locals(test, {free[0]: process})
+
     def is_live(self, kind: str, variable: ir.Variable) -> bool:
         """Return whether clauses may mention a variable."""
         location = kind, variable.name
@@ -90,6 +112,14 @@ class DataFlow:
     def _reads(self) -> set[tuple[str, str]]:
         code = tuple((item.tests, item.statement) for item in self.effects)
         return find_reads(self.protocol, (self.claims, self.leader, code))
+
+
+def _iter_inner_tests(expression: ir.Expression) -> Iterator[ir.Expression]:
+    """Yield the quantifications and the calls that follow the leading universal quantifiers of a condition."""
+    while isinstance(expression, ir.Quantification) and expression.quantifier is ir.Quantifier.FORALL:
+        expression = expression.body
+    nodes = (node for node in walk_expression(expression) if node is not expression and node.type == BOOL)
+    return (node for node in nodes if isinstance(node, ir.Quantification | ir.Apply))
 
 
 def _name_sent(effect: Effect) -> str | None:

@@ -195,9 +195,13 @@ def test_logs_match_only_if_followers_ignore_old_leaders():
     assert search(api.parse(MATCHING.replace("sender if t == term and", "sender if")), (3,))[0] == []
 
 
-def test_controller_that_keeps_a_set_of_replicas_in_sync_is_proved():
-    text = (ROOT / "bench/specs/application_data/unseen/in_sync_replicas.elect").read_text(encoding="utf-8")
-    assert search(api.parse(text), (3,))[0][-1].proved
+@pytest.mark.parametrize(
+    "name",
+    ["in_sync_replicas", "journal_replay", "nightly_invoices"],
+    ids=["sets of a controller", "quantifier in a property", "quorum of replies without a term"],
+)
+def test_election_that_needs_a_rare_kind_of_atom_is_proved(name):
+    assert search(api.load(ROOT / f"bench/specs/application_data/further/{name}.elect"), (3,))[0][-1].proved
 
 
 def test_length_of_a_log_is_not_a_term():
