@@ -155,9 +155,10 @@ def check_leads_to(
 def search_first_states(
     model: Model, claim: Property, limits: Limits, reductions: frozenset[str] = LEADS_TO_REDUCTIONS
 ) -> LeadsToResult | None:
-    """Test a `leads_to` on the states nearest to the initial one. Return None if the model cannot be compiled.
+    """Test a `leads_to` on the states nearest to the initial one.
 
-    A search with a budget is no such test, because it may spend all of it before it looks for the first lasso.
+    A search with a budget is no such test, because it may spend all of it before it looks for the first lasso. Return
+    None if the model cannot be compiled, or if the left side is true in none of those states.
     """
     fairness = model.protocol.fairness or NO_FAIRNESS
     blank = LeadsToResult(claim, fairness=fairness, raised_by=get_leads_to_increment(model))
@@ -166,7 +167,7 @@ def search_first_states(
     task = LivenessTask(model, blank, limits, reductions & sound, native=True)
     prepared = prepare_model(model, claim, blank.raised_by)
     result = task.search(prepared, _test_natively, lambda task, *_: task.blank)
-    return None if result.engine == "python" else task.finish(result)
+    return None if result.engine == "python" or result.reason is Reason.PREMISE_NEVER_TRUE else task.finish(result)
 
 
 def _test_natively(task: LivenessTask[LeadsToResult], compiled: CompiledModel, limits: Limits) -> LeadsToResult:
@@ -187,6 +188,8 @@ def _test_natively(task: LivenessTask[LeadsToResult], compiled: CompiledModel, l
         builder = RunBuilder(task.model, compiled, reached, states, seeds=seeds)
         pause = seeds + TESTED_CALM_STATES
         states.explore(_get_phase(fairness), apart=fairness.apart, until=is_unconditional, pause=pause)
+        if not any(evaluate_goal(states, 0, subject).any() for subject in _list_subjects(compiled.model, task.claim)):
+            return replace(task.blank, reason=Reason.PREMISE_NEVER_TRUE)
         traces = (
             _build_trace(builder, lasso, fairness, subject) for lasso, subject in _list_lassos(states, promises, pause)
         )

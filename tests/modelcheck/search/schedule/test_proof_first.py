@@ -227,6 +227,13 @@ def test_large_leads_to_is_violated_in_its_test(fairness, premise):
     assert result.counterexample.trace.loop is not None
 
 
+@pytest.mark.usefixtures("_large_graphs")
+def test_large_leads_to_is_searched_if_its_test_never_meets_the_left_side():
+    result, _ = check(FAIR_LAMPS.replace("not is_lit ~>", "size(node) > 9 ~>"))
+    assert result.exit_status == 1
+    assert Mark.TESTED not in list_marks(result, "shines").values()
+
+
 def test_first_states_of_a_leads_to_show_a_cycle_in_which_terms_grow():
     protocol = api.load("split_vote_retried")
     (model,) = plan_models(protocol, protocol.checks[0], Options())
