@@ -258,7 +258,7 @@ class _Test:
 
 
 def _recovers_with_inferred_arguments(trace: Trace, claim: Property, faults: LastingFaults) -> bool:
-    """Return whether the goal is reachable without the bounds that a check puts on the arguments of inputs.
+    """Return whether timely runs reach the goal without the bounds that a check puts on the arguments of inputs.
 
     The random runs try only the literals that an argument meets, and so miss a threshold that is computed.
     """
@@ -266,14 +266,13 @@ def _recovers_with_inferred_arguments(trace: Trace, claim: Property, faults: Las
     bounds = tuple(Bound(*place, limit) for place, limit in caps.stated.items() if place not in caps.inputs)
     try:
         model = replace(trace.model, caps=compute_caps(trace.model.protocol, trace.model.sizes, bounds))
-        moved = repeat_steps(model, [item.step for item in trace.steps])
-        if len(moved) == len(trace):
-            confirm_briefly(moved, Cluster(model), claim, faults)
-    except RefutedCounterexampleError:
-        return True
-    except InvalidCounterexampleError, SpecError:
-        pass
-    return False
+    except SpecError:
+        return False
+    moved = repeat_steps(model, [item.step for item in trace.steps])
+    if len(moved) < len(trace):
+        return False
+    trials = Trials(Cluster(model), claim)
+    return not diagnose(trials, trials.crash(read_state(trials.cluster, moved.states[-1]), faults), faults).is_stall
 
 
 def move_run(trace: Trace, model: Model) -> Trace | None:

@@ -56,6 +56,34 @@ def test_useless_primary_stalls_on_every_network(settings):
     assert not any(result.needs for result in assert_passes(FIXED_WATCHDOG + settings))
 
 
+LOCKED = """protocol locked
+process node:
+    is_unlocked: bool = false
+    is_done: bool = false
+    timer fast: 10 ms
+    timer slow: 10 s
+define threshold(): 2 + 3
+on start:
+    reset fast
+    reset slow
+on timeout fast:
+    reset fast
+    reset slow
+on timeout slow:
+    is_done := is_unlocked
+    reset slow
+input unlock(key: nat) if key >= threshold():
+    is_unlocked := true
+recovers finishes: exists n in node: n.is_done
+check small: 1 node, unlock.key <= 1
+"""
+
+
+def test_larger_argument_ends_a_stall_only_if_the_timers_then_allow_a_recovery():
+    assert [result.is_stall for result in run_timely(LOCKED)] == [True]
+    assert_passes(LOCKED.replace("is_unlocked := true", "is_done := true"))
+
+
 def test_stall_depends_on_the_constants():
     text = add(FIXED_WATCHDOG, "", "    given chatty: bool\n").replace("if not jammed:\n", "if chatty or not jammed:\n")
     (result,) = (result for result in run_timely(text) if result.trace)
