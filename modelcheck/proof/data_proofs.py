@@ -131,6 +131,9 @@ def _find_invariant(
     if not (sizes := _choose_sizes(attempts, assumptions)):
         return None
     limited = run.within_cpu(budgets.DATA_SEARCH_SECONDS)
+    first_half = limited.within_cpu(
+        limited.cpu_seconds_left / 2
+    )  # With notices, the last variant may be the only hope.
     searches: list[DataSearch] = []
     invariant = None
     misled: set[tuple[ClauseDeclaration, ...]] = set()
@@ -139,8 +142,7 @@ def _find_invariant(
             continue
         with suppress(OutOfTimeError, StuckError):
             limited.check()
-            own_run = limited.within_cpu(limited.cpu_seconds_left / 2) if origins else limited
-            learner = Learner(facts, sizes, SEED, own_run)
+            learner = Learner(facts, sizes, SEED, first_half if facts.sorting.notices else limited)
             if violated := learner.violated:
                 cause = "is false, or depends on a message without a term" if facts.sorting.is_sorted else "is false"
                 run.report(f"{NAME} suggests that {violated} {cause}")

@@ -153,6 +153,10 @@ def prove_with_own_clauses(attempts: Attempts, run: RunContext, hints: SolverHin
     if implied and not is_best_possible(proof) and not any(map(_is_refuted, proof.sizes)):
         # The solver may need these properties as lemmas.
         return max(proof, _prove_from_clauses(attempts, clauses, hints, run), key=count_proved_sizes)
+    own = _list_own_names(attempts)
+    if has_order_entry(clauses) and not attempts.known and not set(own) <= set(clauses) and not is_best_possible(proof):
+        # The order has left out a property that depends on a notice. An ordinary induction may assume it.
+        return max(proof, _prove_from_clauses(attempts, own, hints, run), key=count_proved_sizes)
     return proof
 
 
@@ -251,7 +255,9 @@ def _prove_from_clauses(
         # These properties are not implied by the spec's clauses, but may be inductive together with them.
         properties = [name.removeprefix(IMPLIED_PREFIX) for name in obligations]
         run.report(f"adding {', '.join(properties)} to the invariant")
-        clauses = add_order((*clauses, *properties), make_setting(protocol, FIRST_SIZE, assumptions))
+        clauses = (*clauses, *properties)
+        if has_order_entry(clauses):
+            clauses = add_order(clauses, make_setting(protocol, FIRST_SIZE, assumptions))
         sizes = solve()
     return make_proof(protocol, clauses, sizes, assumptions)
 
@@ -351,8 +357,14 @@ def _list_own_clauses(attempts: Attempts) -> tuple[str, ...]:
 
     Any `known` clauses replace those that are stated under all faults.
     """
+    own = _list_own_names(attempts)
+    if attempts.known:
+        return (*attempts.known, *own)
+    return add_order(own, make_setting(attempts.protocol, None, attempts.assumptions))
+
+
+def _list_own_names(attempts: Attempts) -> tuple[str, ...]:
     known = attempts.known
     setting = make_setting(attempts.protocol, None, attempts.assumptions)
-    names = [claim.name for claim in setting.protocol.properties if claim.kind in IN_EVERY_STATE]
-    own = [name for name in names if name not in known and (not known or setting.is_goal(name))]
-    return (*known, *own) if known else add_order(own, setting)
+    names = (claim.name for claim in setting.protocol.properties if claim.kind in IN_EVERY_STATE)
+    return tuple(name for name in names if name not in known and (not known or setting.is_goal(name)))

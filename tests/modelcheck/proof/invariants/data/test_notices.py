@@ -3,11 +3,13 @@
 import pytest
 
 from oneleader import __version__, api
-from oneleader.modelcheck.proof import data_proofs, induction
+from oneleader.modelcheck.proof import data_proofs, induction, prove
 from oneleader.modelcheck.proof.explain.write_certificate import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.invariants.data.notices import declare_origins
 from oneleader.modelcheck.proof.search.attempts import ProofOptions
 from oneleader.modelcheck.proof.search.stored_invariants import save_invariant
+from oneleader.modelcheck.proof.stored_attempt import StoredAttempt
+from oneleader.modelcheck.proof.task import ProofTask
 from oneleader.modelcheck.proof.trusted.clauses import format_clauses
 from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import is_order_entry
 from tests.modelcheck.proof.invariants.data.support import ACKED, EDITS, OWN, RUN, search
@@ -51,6 +53,29 @@ def prove_with_clauses(text, proof):
 
 def test_printed_clauses_are_sufficient(proof):
     assert prove_with_clauses(NOTIFIED, proof).proved
+
+
+def test_property_that_only_an_ordinary_induction_proves_is_not_left_out():
+    text = ACKED[: ACKED.index("safety ")].replace("process node:\n", "process node:\n    mark: nat = 0\n")
+    text = text.replace("leader if role == leader with token term", "leader if false with token term")
+    text += """
+message note(value: nat)
+action tell: broadcast note(1)
+on note(value) from sender: mark := value
+safety marks_are_small: mark <= 1
+invariant notes_are_small: forall note(value) from a to b: value <= 1
+invariant some_term_is_latest: exists n in node: latest(n.term)
+"""
+    assert induction.prove(api.parse(text), ProofOptions((3,), search=False, seconds=600.0), RUN).proved
+
+
+def test_liveness_violation_keeps_the_proof_that_another_core_has_found(proof, monkeypatch):
+    monkeypatch.setattr(prove, "prove", pytest.fail)
+    protocol = api.parse(NOTIFIED)
+    task = ProofTask(protocol, protocol, ProofOptions((3,)), use_stored=False)
+    task.stored = StoredAttempt(protocol, task.options, (), task.purpose.add_recovery)
+    task.stored.safety = proof
+    assert prove.prove_only_safety(task, RUN) == (proof, None)
 
 
 @pytest.mark.parametrize("edit", BUGS.values(), ids=BUGS)
