@@ -147,8 +147,7 @@ class FixedSizeProver:
             with suppress(OutOfTimeError):
                 limited = run.quiet().within_cpu(TEMPLATE_SECONDS)
                 if self._options.reuses_invariant:
-                    options = replace(self._options, sizes=stored_sizes)
-                    inner.best = prove_from_stored(inner.protocol, options, limited, is_side_proof=True)
+                    inner.best = prove_from_stored(inner.protocol, replace(self._options, sizes=stored_sizes), limited)
                     self._is_stored = inner.best is not None
                 if inner.best is None and may_search:
                     plan_searches(inner.protocol, inner.assumptions)[0].attempt(inner, limited)

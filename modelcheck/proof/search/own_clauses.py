@@ -75,13 +75,10 @@ def prove_from_stored(
     run: RunContext = DEFAULT_RUN,
     previous: tuple[ClauseDeclaration, ...] = (),
     on_partial: Callable[[Proof], None] = lambda _: None,
-    *,
-    is_side_proof: bool = False,
 ) -> Proof | None:
     """Return a proof from the `previous` invariant or that of a built-in spec, or None if none is sufficient.
 
-    `on_partial` receives each proof that leaves a size open. No certificate has the fixed sizes of a proof that
-    `is_side_proof`, so their hypotheses need not be few. Raises MissingSolverError.
+    `on_partial` receives each proof that leaves a size open. Raises MissingSolverError.
     """
     assumptions = resolve_assumptions(protocol, options.network, options.faults)
     has_clauses = any(claim.kind is PropertyKind.INVARIANT for claim in protocol.properties)
@@ -108,7 +105,7 @@ def prove_from_stored(
             seconds = max(STORED_SECONDS, min(options.search_deadline - time.monotonic(), options.cpu_seconds_left))
             if hints.clauses and not hints.uses and None in options.sizes:
                 seconds = GENERALIZED_SECONDS
-            if template and None in options.sizes and (is_side_proof or len(options.sizes) == 1):
+            if template and options.sizes == (None,):
                 setting = make_setting(attempts.protocol, None, attempts.assumptions)
                 hints = SolverHints(uses=load_built_in_uses(template, setting, _list_own_clauses(attempts)))
             try:
