@@ -41,6 +41,7 @@ from oneleader.modelcheck.search.advice.vacuity import describe_reached_elsewher
 from oneleader.modelcheck.search.conditions import NO_EARLIER_INPUT, describe_capacity, list_other_stalls
 from oneleader.modelcheck.search.models import describe_fixed_constants
 from oneleader.modelcheck.search.verdict import (
+    UNTESTED_TIMING,
     Exploration,
     Result,
     Verdict,
@@ -167,7 +168,9 @@ def list_gaps(
         short = f"proof-only invariants with {' and with '.join(merge_sizes(reasons))}"
         yield Fact(f"proof-only invariants with {sizes}: {reason}", short)
     for reason in dict.fromkeys(verdict.skipped_tests for verdict in verdicts if verdict.skipped_tests):
-        yield Fact(f"random runs beyond the bounds, because {reason}", "random runs beyond the bounds")
+        is_about_timing = reason == UNTESTED_TIMING
+        subject = "the failovers and hand-overs of some sizes" if is_about_timing else "random runs beyond the bounds"
+        yield Fact(f"{subject}, because {reason}", subject)
     yield from map(Fact, describe_reached_elsewhere(verdicts))
     yield from _list_open_properties(verdicts, columns)
     leader = verdicts[0].protocol.leader

@@ -15,7 +15,7 @@ from oneleader.modelcheck.search.safety.full_links import account_for_full_links
 from oneleader.modelcheck.search.schedule.evidence import FinishedSearch
 from oneleader.modelcheck.search.schedule.record import Entry
 from oneleader.modelcheck.search.schedule.tasks import Agenda
-from oneleader.modelcheck.search.verdict import PythonLimit, Verdict, attach_timely_results
+from oneleader.modelcheck.search.verdict import UNTESTED_TIMING, PythonLimit, Verdict, attach_timely_results
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.source_check.pending import is_deferring, wait_for_checks
 
@@ -108,12 +108,17 @@ class Conclusions:
     def _account_for_tests(self, status: Status | None, options: Options) -> None:
         """Note the tests that have not run. If the user has cut them short, a strict request is unknown."""
         request, walks = self._request, self._agenda.walks
-        if not self.verdicts or self.verdicts[-1].answer is not Answer.HOLDS:
+        if not self.verdicts or self.verdicts[-1].answer is Answer.VIOLATED:
             return
         models = (entry.model for entry in self._agenda.record.entries)
-        lacks_timely_runs = request.allows_timely_runs and len(walks.timely_passes) < 2
+        lacks_passes = request.allows_timely_runs and len(walks.timely_passes) < 2
+        lacks_timely_runs = lacks_passes and any(map(list_timely_properties, models))
+        if self.verdicts[-1].answer is Answer.UNKNOWN:
+            if lacks_timely_runs and request.is_strict and status is Status.TIME:
+                self.verdicts[-1] = replace(self.verdicts[-1], skipped_tests=UNTESTED_TIMING)
+            return
         lacks_walks = request.walks is not None and not walks.has_finished
-        is_unfinished = lacks_walks or (lacks_timely_runs and any(map(list_timely_properties, models)))
+        is_unfinished = lacks_walks or lacks_timely_runs
         has_time_limit = options.limits.seconds or options.run.seconds_left < math.inf
         if is_unfinished and request.is_strict and (status is not None or has_time_limit):
             cause = "were interrupted" if status is Status.CANCELLED else "did not finish within the time limit"

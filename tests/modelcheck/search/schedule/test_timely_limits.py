@@ -5,9 +5,11 @@ from types import SimpleNamespace
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.search.options import Options
+from oneleader.modelcheck.search.schedule.runner import Runner
 from oneleader.modelcheck.search.schedule.stages import timely
+from oneleader.modelcheck.search.verdict import UNTESTED_TIMING
 
 SPEC = """protocol p
 process node:
@@ -38,3 +40,16 @@ def test_pass_that_spends_its_budget_reaches_the_verdict(monkeypatch):
     monkeypatch.setattr(timely, "_run_pass", starve_large_clusters)
     result = api.check(api.parse(SPEC), jobs=1)
     assert (result.exit_status, result.to_json()["skipped_tests"]) == (0, timely.UNFINISHED)
+
+
+@pytest.mark.usefixtures("default_walks")
+def test_unknown_verdict_names_the_pass_for_which_no_time_was_left(monkeypatch):
+    follow = Runner._follow
+
+    def stop_at_once(self, _, options):
+        follow(self, (), options)
+        raise OutOfTimeError
+
+    monkeypatch.setattr(Runner, "_follow", stop_at_once)
+    result = api.check(api.parse(SPEC), jobs=1)
+    assert (result.exit_status, result.to_json()["skipped_tests"]) == (3, UNTESTED_TIMING)
