@@ -195,6 +195,15 @@ def _has_other_checks(inquiry: Inquiry) -> bool:
     return inquiry.finished_checks < len(task.original.checks) and (is_open or not inquiry.finished_checks)
 
 
+def _find_end_of_checks(inquiry: Inquiry) -> float:
+    """Treat the checks as optional work once the required sizes are proved, but always seek a quick violation."""
+    options, proof, now = inquiry.task.options, inquiry.task.best_proof, time.monotonic()
+    end = now + options.search_seconds / 2
+    if proof is None or not options.is_met_by(proof):
+        return end
+    return min(end, max(options.optional_deadline, now + budgets.MIN_LATE_CHECKS_SECONDS))
+
+
 def _prove_only_safety(inquiry: Inquiry, run: RunContext) -> End | Reason:
     proof, violation = prove.prove_only_safety(inquiry.task, run)
     inquiry.ledger.add(*state_failure(inquiry.task.original, violation))
@@ -308,7 +317,7 @@ LATER_STEPS: tuple[Step, ...] = (
         "running the spec's other checks",
         _run_other_checks,
         _has_other_checks,
-        deadline=lambda inquiry: time.monotonic() + inquiry.task.options.search_seconds / 2,
+        deadline=_find_end_of_checks,
         budget=lambda inquiry: budgets.LATE_CHECKS_SECONDS if inquiry.task.is_proved_ahead else math.inf,
     ),
 )

@@ -75,7 +75,8 @@ class Induction:
     @property
     def is_satisfied(self) -> bool:
         """Whether all required sizes are proved, and the optional one has had its time."""
-        return self.side.lacks_only_optional_size and self.optional_budget.seconds_left <= 0
+        is_late = time.monotonic() >= self.attempts.options.optional_deadline
+        return self.side.lacks_only_optional_size and (is_late or self.optional_budget.seconds_left <= 0)
 
     @cached_property
     def is_about_data(self) -> bool:

@@ -93,8 +93,11 @@ class SideSearch:
         from oneleader.modelcheck.proof.data_proofs import prove_data_properties
 
         def prove_election(emit: Callable[[News], None], own: RunContext) -> None:
-            if (reduced := prover.prove_election(own, may_search=False)) is not None:
-                emit(replace(make_blank_proof(attempts), reduced=reduced))
+            brief = own if attempts.options.requires_any else own.within_cpu(budgets.ELECTION_PROOF_SECONDS)
+            with suppress(OutOfTimeError):
+                if (reduced := prover.prove_election(brief, may_search=False)) is not None:
+                    emit(replace(make_blank_proof(attempts), reduced=reduced))
+            own.check()
 
         attempts = self._attempts
         prover = FixedSizeProver(attempts, self._receive)
@@ -118,6 +121,7 @@ class SideSearch:
         if attempts.options.proves_parts and not self.is_decisive and attempts.reduced is None:
             limited = run if attempts.options.requires_any else run.within_cpu(budgets.OPTIONAL_SIZE_SECONDS)
             with suppress(OutOfTimeError):
+                limited = limited.until(attempts.options.optional_deadline)
                 if (reduced := prover.prove_election(limited, may_search=True)) is not None:
                     self._receive(replace(self.proof, reduced=reduced))
             run.check()

@@ -68,6 +68,8 @@ class ProofOptions:
     """Whether the search for clauses about data has already run, beside the search for a violation."""
     is_any_optional: bool = False
     """Whether a proof of the fixed `sizes` is a success, so that any number of processes gets only a short attempt."""
+    optional_deadline: float = math.inf
+    """The value of `time.monotonic()` at which the work ends that follows the proof of the required sizes."""
     recovery_cpu_seconds: float = math.inf
     search_cpu_seconds: float = math.inf
     """The CPU time for the searches, which takes the place of `search_seconds` if the user has no option for that."""

@@ -1,6 +1,8 @@
 """`oneleader prove`: prove safety with an inductive invariant."""
 
+import math
 import sys
+import time
 from collections.abc import Callable, Iterator
 from concurrent.futures.process import BrokenProcessPool
 from contextlib import contextmanager
@@ -38,6 +40,7 @@ from oneleader.cli.proving.clause_file import ClauseFile
 from oneleader.cli.shared.batch import Emit, run_for_each_spec
 from oneleader.cli.shared.distribution import count_cluster_cores
 from oneleader.cli.shared.resume import open_run
+from oneleader.cli.shared.time_limit import get_default_seconds
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.explain.clause_check import ClauseResult
 from oneleader.modelcheck.proof.explain.findings import Announcement
@@ -45,6 +48,9 @@ from oneleader.modelcheck.proof.trusted.answers import UNKNOWN, VIOLATED
 from oneleader.modelcheck.render.facts import Summary
 from oneleader.modelcheck.render.proof.as_text import describe_announcement, summarize_proof
 from oneleader.spec.shell import quote_path
+
+OPTIONAL_SHARE = 0.85
+"""The share of the default time limit within which optional work may run. The checks of the verdict need the rest."""
 
 
 def run(request: ProveOptions) -> None:
@@ -59,7 +65,14 @@ def run(request: ProveOptions) -> None:
     run_for_each_spec(specs, request.as_json, single_only, lambda spec, emit: _run(replace(request, spec=spec), emit))
 
 
+def choose_optional_deadline(request: ProveOptions) -> float:
+    """Return the moment at which optional work ends. A certificate does not depend on the speed of the machine."""
+    is_plain = request.sizes is None and request.recovery_seconds is None and request.out is None
+    return time.monotonic() + OPTIONAL_SHARE * get_default_seconds() if is_plain else math.inf
+
+
 def _run(request: ProveOptions, emit: Emit) -> None:
+    deadline = choose_optional_deadline(request)
     protocol = read(request.spec)
     _validate_outputs(request)
     words = None if request.sizes is None else map(str.strip, request.sizes.split(","))
@@ -78,6 +91,7 @@ def _run(request: ProveOptions, emit: Emit) -> None:
                 search_seconds=request.search_seconds,
                 recovery_seconds=request.recovery_seconds,
             )
+            plan = replace(plan, options=replace(plan.options, optional_deadline=deadline))
             clause_file = ClauseFile(request, plan)
             try:
                 with list_stages(request.verbose) as on_stage, open_announcer(request.progress) as show:

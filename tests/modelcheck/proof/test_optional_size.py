@@ -1,5 +1,6 @@
 """Without sizes, a proof of the fixed ones is a success, and never claims any number of nodes."""
 
+import json
 import math
 from pathlib import Path
 
@@ -8,6 +9,7 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.proof.search.attempts import ProofOptions
+from tests.support.commands import run_cli
 
 pytestmark = pytest.mark.slow
 
@@ -16,6 +18,13 @@ process node:
     flag: bool = false
 action raise_it if size({n in node if n != self}) + 5 > 11: flag := true
 safety never: not flag
+check small: 3 nodes
+"""
+RECOVERING = """protocol late
+process node:
+    flag: bool = false
+action go if not flag and size(node) < 40: flag := true
+recovers done: exists n in node: n.flag
 check small: 3 nodes
 """
 
@@ -34,14 +43,7 @@ def test_violation_at_another_size_is_still_found():
 
 
 def test_recovery_is_open_unless_it_is_proved_for_every_proved_size():
-    text = """protocol late
-process node:
-    flag: bool = false
-action go if not flag and size(node) < 40: flag := true
-recovers done: exists n in node: n.flag
-check small: 3 nodes
-"""
-    result = api.prove(api.parse(text), search=False, recovery_seconds=600, jobs=1)
+    result = api.prove(api.parse(RECOVERING), search=False, recovery_seconds=600, jobs=1)
     assert (result.exit_status, result.not_decided) == (0, ["done"])
 
 
@@ -61,6 +63,17 @@ def test_a_fixed_size_stays_required():
 def test_recovery_is_brief_unless_the_user_asks_for_more(sizes, are_given, has_limit, is_brief):
     options = ProofOptions(sizes).with_optional_work(are_sizes_given=are_given, has_recovery_limit=has_limit)
     assert options.recovery_cpu_seconds == (budgets.OPTIONAL_RECOVERY_SECONDS if is_brief else math.inf)
+
+
+@pytest.mark.parametrize(
+    ("words", "is_recovery_proved"), [((), False), (("--nodes", "3"), True), (("--recovery-time", "600"), True)]
+)
+def test_optional_work_of_a_plain_command_ends_with_its_time(words, is_recovery_proved, monkeypatch, tmp_path):
+    spec = tmp_path / "late.elect"
+    spec.write_text(RECOVERING.replace(" and size(node) < 40", ""))
+    monkeypatch.setattr("oneleader.cli.proving.prove.get_default_seconds", lambda: 0.0)
+    result = run_cli("prove", spec, "--json", *words)
+    assert (result.returncode, bool(json.loads(result.stdout)["recovery"])) == (0, is_recovery_proved)
 
 
 def test_plain_proof_of_data_runs_beside_the_checks(monkeypatch):

@@ -107,7 +107,8 @@ def try_recovery(proof: Proof, options: ProofOptions, run: RunContext) -> Proof:
     if not supports_recovery(proof, options):
         return replace(proof, recovery_gap=RecoveryGap.UNSUPPORTED)
     so_far = [proof]
-    limited = run.within(options.recovery_seconds).within_cpu(options.recovery_cpu_seconds)
+    limited = run.within(options.recovery_seconds).until(options.optional_deadline)
+    limited = limited.within_cpu(options.recovery_cpu_seconds)
     try:
         proof = add_recovery(proof, options, limited, on_goal=so_far.append)
     except OutOfTimeError:
