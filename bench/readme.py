@@ -3,10 +3,7 @@
 import statistics
 import textwrap
 
-import msgspec
-
 from bench import jobs
-from bench.checker import answers
 from bench.nodes import failover
 from bench.nodes.failover_tables import OURS, list_failover_times
 from bench.nodes.members import DEFAULT_TIMERS
@@ -19,25 +16,13 @@ README = ROOT / "README.md"
 
 
 def format_figures() -> str:
-    """Return the table of the jobs and sentences about application data and failovers."""
+    """Return the table of the jobs and the sentences about failovers."""
     table = jobs.format_table(jobs.results_from(_read_results("jobs")))
-    return f"{table}\n{textwrap.fill(_describe_data(), 120)}\n\n{textwrap.fill(_describe_failover(), 120)}\n"
+    return f"{table}\n{textwrap.fill(_describe_failover(), 120)}\n"
 
 
 def _read_results(name: str) -> str:
     return (RESULTS / f"{name}.json").read_text(encoding="utf-8")
-
-
-def _describe_data() -> str:
-    names = {file.stem for file in (ROOT / "bench/specs/application_data/unseen").glob("*.elect")}
-    saved = msgspec.json.decode(_read_results("answers"), type=list[answers.Cell])
-    cells = [cell for cell in saved if cell.name in names and (cell.command, cell.variant) == ("check", "")]
-    times = sorted(cell.wall_seconds for cell in cells if cell.answer in ("holds", "partly tested"))
-    return (
-        f"Application data, such as a log position, costs more. On {len(times)} of {len(cells)} such elections that it "
-        f"was not tuned on, `check` decides three nodes in {times[0]:.0f} to {times[-1]:.0f} s. It may not finish four "
-        "or five nodes within its minute."
-    )
 
 
 def _describe_failover() -> str:
