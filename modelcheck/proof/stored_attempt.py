@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 from contextlib import ExitStack, suppress
 from dataclasses import replace
 from functools import partial
-from typing import NamedTuple
+from typing import NamedTuple, assert_never
 
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.cpu_budget import CpuBudget
@@ -125,6 +125,8 @@ class StoredAttempt:
                     self.safety = proof
                 case Proof():
                     self._options.observer.on_proof(item)
+                case _:
+                    assert_never(item)
 
     def _prove_ahead(self, may_search: bool, emit: Callable[[_News], None], run: RunContext) -> None:
         allowance = CpuBudget(budgets.PROOF_AHEAD_SECONDS)
