@@ -252,6 +252,8 @@ def test_reader_confirms_a_report_whose_checks_ran_out_of_time(slow, stages, mon
         status = run_cli("report", "my.elect", "--out", "my.html", "--jobs", "1", *options).returncode
         return status, bool(parse_report(Path("my.html").read_text()).report.unfinished)
 
+    # Without a second leader within the bounds, a required search with higher ones would follow the slow stage.
+    Path("my.elect").write_text(SPEC.replace("2, 3 nodes, term <= 1", "2, 3 nodes, term <= 2"))
     is_author = True
     monkeypatch.setattr(TimeLimit, "_try", try_stage)
     monkeypatch.setattr(report, "start_certificate", lambda *_: nullcontext(lambda *_: None))
