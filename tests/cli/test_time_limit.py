@@ -48,6 +48,8 @@ from tests.support.commands import run_cli
 pytestmark = [pytest.mark.slow, needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
 SPEC = SOUND[: SOUND.index("\ncheck ")] + "\ncheck small: 2, 3 nodes, term <= 1\ncheck large: 4 nodes, term <= 1\n"
+TWO_TERMS = SPEC.replace("2, 3 nodes, term <= 1", "2, 3 nodes, term <= 2")
+"""Its bounds contain a second leader, so no required search with higher bounds follows a slow stage."""
 WAKING = """protocol waking
 process node:
     awake: bool = false
@@ -252,8 +254,7 @@ def test_reader_confirms_a_report_whose_checks_ran_out_of_time(slow, stages, mon
         status = run_cli("report", "my.elect", "--out", "my.html", "--jobs", "1", *options).returncode
         return status, bool(parse_report(Path("my.html").read_text()).report.unfinished)
 
-    # Without a second leader within the bounds, a required search with higher ones would follow the slow stage.
-    Path("my.elect").write_text(SPEC.replace("2, 3 nodes, term <= 1", "2, 3 nodes, term <= 2"))
+    Path("my.elect").write_text(TWO_TERMS)
     is_author = True
     monkeypatch.setattr(TimeLimit, "_try", try_stage)
     monkeypatch.setattr(report, "start_certificate", lambda *_: nullcontext(lambda *_: None))
@@ -377,6 +378,7 @@ def test_comparison_that_runs_out_of_time_has_the_grades_that_it_has_reached(
 ):
     monkeypatch.setattr(budgets, "BRIEF_COMPARISON_STATES", 5)
     monkeypatch.setattr(budgets, "MIN_COMPARISON_STATES", 5)
+    Path("my.elect").write_text(TWO_TERMS)
     monkeypatch.setattr(comparison_stages, slow, overrun(getattr(comparison_stages, slow)))
     options = "--zones", "1,1,1", "--trials", "5", "--samples", "10", "--no-prove", "--jobs", "1", "--json"
     result = run_cli("compare", "my.elect", *options)
