@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from oneleader.modelcheck.base.store import earlier_runs
-from oneleader.modelcheck.search import reuse  # noqa: F401 (Its remark must get the real name of the variable.)
+from oneleader.modelcheck.search import reuse  # noqa: F401 (It copies REUSE_VARIABLE before the patch below.)
 from tests.support.budgets import set_budgets
 
 COMMAND_TESTS = (
