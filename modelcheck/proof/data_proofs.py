@@ -52,6 +52,9 @@ from oneleader.spec.protocol import IN_EVERY_STATE, Protocol
 NAME = "the search for an invariant about data"
 SEARCHED_SIZES = (3, 5, 4, 2, 1)
 """In this order. Five processes need the most further clauses, and four then rarely need any."""
+SAMPLED_SIZES = (3, 5)
+"""These are sampled even if they are not requested. A clause that holds only for want of processes, such as one that
+denies a losing candidate a vote, is hard to prove, and the search would never give it up."""
 SEED = 0
 DATA_CLAUSES = "clauses about data"
 
@@ -85,9 +88,9 @@ def prove_data_properties(attempts: Attempts, emit: Callable[[Proof], None], run
         run.report(f"{NAME} has found clauses that the language cannot express")
 
 
-def _choose_sizes(attempts: Attempts, assumptions: Assumptions) -> list[int]:
+def _choose_sizes(attempts: Attempts, assumptions: Assumptions, further: Sequence[int] = ()) -> list[int]:
     """Return the sizes of the small clusters. Those that stand in for a larger size are among them."""
-    requested = attempts.options.sizes
+    requested = (*attempts.options.sizes, *further)
     is_open_ended = any(size not in SEARCHED_SIZES for size in requested)
 
     def may_hold(size: int) -> bool:
@@ -130,10 +133,11 @@ def _find_invariant(
     """Return the invariant of as many sizes as the time allows."""
     if not (sizes := _choose_sizes(attempts, assumptions)):
         return None
+    sampled = _choose_sizes(attempts, assumptions, SAMPLED_SIZES)
+    sampled.sort(key=lambda size: size != sizes[0])
     limited = run.within_cpu(budgets.DATA_SEARCH_SECONDS)
-    first_half = limited.within_cpu(
-        limited.cpu_seconds_left / 2
-    )  # With notices, the last variant may be the only hope.
+    # With notices, the last variant may be the only hope.
+    first_half = limited.within_cpu(limited.cpu_seconds_left / 2)
     searches: list[DataSearch] = []
     invariant = None
     misled: set[tuple[ClauseDeclaration, ...]] = set()
@@ -142,7 +146,7 @@ def _find_invariant(
             continue
         with suppress(OutOfTimeError, StuckError):
             limited.check()
-            learner = Learner(facts, sizes, SEED, first_half if facts.sorting.notices else limited)
+            learner = Learner(facts, sampled, sizes, SEED, first_half if facts.sorting.notices else limited)
             if violated := learner.violated:
                 cause = "is false, or depends on a message without a term" if facts.sorting.is_sorted else "is false"
                 run.report(f"{NAME} suggests that {violated} {cause}")

@@ -1,6 +1,6 @@
 """Generalize counterexamples to induction (CTIs) to clauses, and try to refute those clauses with samples."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from functools import cached_property, partial
 from typing import NamedTuple
 
@@ -77,29 +77,30 @@ class Learner:
     """The clauses of a spec, and the worlds whose samples they must satisfy. Creating it takes the first walks.
 
     Attributes:
-        worlds: The sizes in whose samples every property holds.
+        worlds: The `wanted` sizes in whose samples every property holds. The other `sizes` only refute clauses.
         violated: A property that is false in the samples of the first size. There are then no worlds.
 
     Raises:
         UnprovableError: The spec is not supported. It also raises the errors of `Engine`, and like `run.check`.
     """
 
-    def __init__(self, facts: Facts, sizes: Iterable[int], seed: int, run: RunContext) -> None:
+    def __init__(self, facts: Facts, sizes: Iterable[int], wanted: Collection[int], seed: int, run: RunContext) -> None:
         self._run = run
         shapes = Shapes()
         frames = build_frames(facts)
         engine = Engine(seed, run)
         self._finder = ClauseFinder(engine, frames)
-        self.worlds: list[World] = []
+        self._sampled: list[World] = []
         self.violated: str | None = None
         for index, size in enumerate(sizes):
             instances = Instances(facts, Cluster(facts.protocol, size, facts.sorting, shapes))
             world = World(index, instances, frames, engine, self._finder, run)
             if (violated := world.find_violated()) is None:
-                self.worlds.append(world)
+                self._sampled.append(world)
             elif index == 0:
                 self.violated = violated
                 break
+        self.worlds = [world for world in self._sampled if world.cluster.size in wanted]
         self.refuted: set[DataClause] = set()
         self._checked: dict[tuple[DataClause, int], int] = {}
         """For each clause and each world, the number of blocks in which it is known to hold."""
@@ -121,7 +122,7 @@ class Learner:
 
     def holds(self, clause: DataClause) -> bool:
         """Try a clause on the samples that it has not met yet."""
-        for world in self.worlds if clause not in self.refuted else ():
+        for world in self._sampled if clause not in self.refuted else ():
             first = self._checked.get((clause, world.index), 0)
             if first < world.samples.count:
                 if (found := world.samples.find(world.compile_violation(clause), first=first)).size:
@@ -134,7 +135,7 @@ class Learner:
         """Return whether a clause also holds on walks from the samples that nearly violate it."""
         if not self.holds(clause):
             return False
-        for world in self.worlds if clause not in self._attacked else ():
+        for world in self._sampled if clause not in self._attacked else ():
             near_misses = (world.compile_violation(clause, 1 + at) for at in range(len(clause.literals)))
             if (found := world.samples.attack(world.compile_violation(clause), near_misses)) is not None:
                 self._refute(clause, world, found)
@@ -143,7 +144,7 @@ class Learner:
         return True
 
     def explore(self) -> None:
-        for world in self.worlds[:2]:
+        for world in self._sampled[:2]:
             world.samples.explore(FURTHER_WALKS)
 
     def ban(self, clause: DataClause) -> None:

@@ -84,6 +84,12 @@ def test_saved_clauses_are_proved_again_with_derived_hypotheses(proofs):
     assert any("which clauses each goal needs" in line for line in lines)
 
 
+def test_clauses_do_not_rely_on_the_small_sizes_that_were_requested(proofs):
+    protocol = api.parse(f"{ACKED}\n{format_clauses(proofs[-1].inferred)}")
+    assert proofs[-1].proved
+    assert induction.prove(protocol, ProofOptions((5,), search=False, seconds=600.0), RUN).proved
+
+
 @pytest.mark.parametrize("edit", EDITS, ids=["stale vote", "no quorum"])
 def test_broken_election_is_not_proved_with_the_clauses_of_its_fix(proofs, edit):
     protocol = api.parse(f"{ACKED.replace(*edit)}\n{format_clauses(proofs[-1].inferred)}")
