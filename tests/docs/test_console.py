@@ -67,13 +67,13 @@ def commands(block: Block) -> list[Command]:
     "choose-a-cluster-size.md",
     "deploy.md",
     "design-review.md",
-    "first-invariant.md",
     "leases.md",
     "model-a-database-lease.md",
     "mutation-testing.md",
     "quick-start.md",
     "simulate.md",
     "tutorial.md",
+    "write-invariants.md",
     "keep-a-checkpoint.md",
 )
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
