@@ -71,7 +71,6 @@ def commands(block: Block) -> list[Command]:
     "model-a-database-lease.md",
     "mutation-testing.md",
     "quick-start.md",
-    "simulate.md",
     "tutorial.md",
     "write-invariants.md",
     "keep-a-checkpoint.md",
