@@ -16,8 +16,8 @@ from oneleader.modelcheck.proof import data_proofs, induction
 from oneleader.modelcheck.proof.data_proofs import prove_data_properties
 from oneleader.modelcheck.proof.explain.findings import Findings
 from oneleader.modelcheck.proof.explain.write_certificate import CertificateOptions, save_certificate
+from oneleader.modelcheck.proof.invariants.data.clause import Group
 from oneleader.modelcheck.proof.invariants.data.hypotheses import derive_needs
-from oneleader.modelcheck.proof.invariants.data.learner import Learner
 from oneleader.modelcheck.proof.invariants.data.messages import DataFlow
 from oneleader.modelcheck.proof.invariants.data.order import find_sorting
 from oneleader.modelcheck.proof.invariants.data.search import DataSearch, StuckError
@@ -152,13 +152,12 @@ def test_no_hypotheses_are_derived_for_clauses_that_are_not_inductive():
 
 @pytest.fixture
 def search_without_data(monkeypatch):
-    generalize = Learner.generalize
+    """Leave out the atoms about `lsn`. Dropping the clauses that have one would hide the others of the same CTI."""
 
-    def forget_the_data(self, *arguments):
-        clauses = generalize(self, *arguments)
-        return [item for item in clauses if "lsn" not in repr([part.atom.expression for part in item.conditions])]
+    def forget_the_data(atoms, members):
+        return Group([atom for atom in atoms if "lsn" not in repr(atom.expression)], members)
 
-    monkeypatch.setattr(Learner, "generalize", forget_the_data)
+    monkeypatch.setattr("oneleader.modelcheck.proof.invariants.data.frames.Group", forget_the_data)
 
 
 def test_stuck_search_shows_one_state_and_what_is_settled(search_without_data):
