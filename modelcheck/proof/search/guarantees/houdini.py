@@ -62,6 +62,11 @@ class Search:
     def holds_for_any_size(self, basis: Basis, seconds: float = QUICK_SECONDS) -> bool:
         return next(self._iter_gaps(basis, (None,), seconds), None) is None
 
+    def refute(self, basis: Basis) -> Attempt | None:
+        """Return a failed attempt if a gap remains with all clauses of a basis, so that no part of them can help."""
+        gaps = tuple(gap for gap in self._iter_gaps(basis, self._samples, SECONDS) if not gap.clause)
+        return Attempt(basis, gaps) if gaps else None
+
     def choose(self, guesses: Iterable[Basis]) -> Attempt:
         """Return the first guess that holds at the sample size, or else the attempt that came closest."""
         attempts: list[tuple[Basis, Attempt]] = []

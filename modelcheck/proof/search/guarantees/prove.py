@@ -1,15 +1,16 @@
 """Prove the runtime's guarantees for a spec, by trying the guesses in order."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import field, replace
 from functools import lru_cache, partial
+from itertools import islice
 
 from oneleader.modelcheck.base.run import RunContext, make_plain_run
 from oneleader.modelcheck.proof.search.guarantees.guesses import list_lease_guesses, list_rejoin_guesses
 from oneleader.modelcheck.proof.search.guarantees.houdini import Attempt, Search
-from oneleader.modelcheck.proof.trusted.runtime_models.basis import PLAIN, find_roles, list_terms
+from oneleader.modelcheck.proof.trusted.runtime_models.basis import PLAIN, Basis, find_roles, list_terms
 from oneleader.modelcheck.proof.trusted.runtime_models.confirmation import confirm_guarantees, prove_models
-from oneleader.modelcheck.proof.trusted.runtime_models.gaps import UnmetError
+from oneleader.modelcheck.proof.trusted.runtime_models.gaps import Query, UnmetError
 from oneleader.modelcheck.proof.trusted.runtime_models.guarantees import (
     BUILDERS,
     Builder,
@@ -120,13 +121,19 @@ def _prove_rejoin(pool: Z3Pool, protocol: Protocol) -> Attempt:
     if attempt.gaps:
         return attempt
     basis = attempt.basis
-    attempt = search(build_loss_queries).choose([replace(basis, lemmas=tuple(list_lemmas(protocol, basis)))])
+    assisted = replace(basis, lemmas=tuple(list_lemmas(protocol, basis)))
+    # The loss itself usually breaks a property, and then the many queries about the spec's steps are pointless.
+    attempt = search(_build_query_of_loss).refute(assisted) or search(build_loss_queries).choose([assisted])
     if not attempt.gaps:
         attempt = whole.generalize(attempt.basis)
     if not attempt.gaps:
         return attempt
     restored = whole.generalize(replace(basis, restored=name_lost_variables(protocol, basis)))
     return replace(restored, loss=attempt.gaps[0])
+
+
+def _build_query_of_loss(protocol: Protocol, basis: Basis, size: int | None) -> Iterator[Query]:
+    return islice(build_loss_queries(protocol, basis, size), 1)
 
 
 def _prove_lease_beside(pool: Z3Pool, protocol: Protocol, rejoin: Attempt) -> tuple[Attempt, Attempt]:

@@ -90,6 +90,21 @@ def test_variable_that_must_not_be_lost_needs_a_confirmation(name, variable):
     assert warning.startswith(f"line {result.loss.line}: ")
 
 
+def test_loss_that_breaks_a_property_ends_the_search_for_lemmas(monkeypatch):
+    with_lemmas = []
+    prune = Search.prune
+
+    def record(search, basis, sizes):
+        with_lemmas.append(bool(basis.lemmas))
+        return prune(search, basis, sizes)
+
+    monkeypatch.setattr(Search, "prune", record)
+    protocol, _ = load(ROOT / "bench/specs/application_data/unseen/peer_eviction.elect")
+    result = decide_guarantees(protocol)[REJOIN]
+    assert (result.unmet, set(result.basis.restored)) == ("", {"accused", "ejected", "ejected_in"})
+    assert ("one_ejection_per_term" in result.loss.text, set(with_lemmas)) == (True, {False})
+
+
 def test_warning_omits_variable_that_needs_no_confirmation():
     result = prove(NEAR_MISSES["up to date"])[1][REJOIN]
     result = replace(result, basis=replace(result.basis, restored=("data", "promoted_at")))
