@@ -15,6 +15,7 @@ from oneleader.modelcheck.proof.trusted.encode.obligations import (
     ObligationFile,
     Uses,
 )
+from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import has_order_entry
 from oneleader.modelcheck.proof.trusted.parallel import map_forked
 from oneleader.modelcheck.proof.trusted.scope import describe_sizes
 from oneleader.modelcheck.proof.trusted.solvers import UNDECIDED, UNSAT, extract_query, strip_push_pop
@@ -35,6 +36,8 @@ INCREMENTAL_SECONDS = 0.3
 SMALL_SIZE = 3
 """The size at which the solver copes with all hypotheses."""
 CAUTIOUS_SETTINGS = (":qi.eager_threshold 2.0", ":mbqi false")
+EAGER_SETTINGS = ":relevancy 0 :arith.solver 2 :mbqi false :auto_config false"
+"""For a fixed size, these prove the goals about quorums of messages several times faster. They refute nothing."""
 type UsedHypotheses = dict[str, dict[str, tuple[str, ...]]]
 type OpenGoals = dict[tuple[str, str], str]
 """By obligation and goal: the hypotheses that were used, and the answers for the unproved goals."""
@@ -240,11 +243,14 @@ def is_proved_from(
 def _solve_alone(queue: SolverQueue, text: str, *, is_cautious: bool) -> Solution:
     """Solve a script with one query. If the attempt `is_cautious`, settings that create fewer instances come first."""
     for setting in CAUTIOUS_SETTINGS if is_cautious else ():
-        variant = text.replace("\n(check-sat)\n", f"\n(check-sat-using (using-params smt {setting}))\n")
-        solution = queue.wait(queue.submit(variant, queue.seconds / 3))
+        solution = queue.wait(queue.submit(_apply_settings(text, setting), queue.seconds / 3))
         if solution[0] == [(UNSAT, ())]:
             return solution
     return queue.wait(queue.submit(text))
+
+
+def _apply_settings(text: str, settings: str) -> str:
+    return text.replace("\n(check-sat)\n", f"\n(check-sat-using (using-params smt {settings}))\n")
 
 
 def solve_obligations(
@@ -261,6 +267,7 @@ def solve_obligations(
         (file, list(file.goals), None if file.text in known else queue.submit(file.text)) for file in size.quorums
     ]
     is_easy = not size.setting.any_number and not size.has_many_messages
+    is_sorted_and_fixed = has_order_entry(size.clauses) and not size.setting.any_number
     answered = dict(open_goals)
     # Z3 is weaker in incremental mode, so it may not find such a proof again.
     answered |= {(name, goal): UNSAT for name, goal, used in size.proved_alone if uses[name].get(goal) == used}
@@ -273,6 +280,9 @@ def solve_obligations(
         text = file.text if len(goals) == len(file.goals) else size.text(obligation, uses[obligation.name], goals)
         # Among such clauses, a goal that is slow in incremental mode is usually quick in a script of its own.
         limit = INCREMENTAL_SECONDS if size.has_quorums_of_messages and len(goals) > 1 else None
+        if limit is not None and is_sorted_and_fixed:
+            text = _apply_settings(text, EAGER_SETTINGS)
+            limit = QUICK_QUERY_SECONDS
         pending.append((file, goals, None if file.text in known else queue.submit(text, limit, reuses_context=is_easy)))
     results = []
     for file, goals, future in pending:
