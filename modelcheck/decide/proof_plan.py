@@ -144,8 +144,9 @@ def _finish_first_check(inquiry: Inquiry, run: RunContext) -> End | Reason:
     stored.wait_for_safety(run)
     if stored.safety is None:
         return Reason.INCONCLUSIVE
+    limited = run.within_cpu(budgets.LATE_CHECKS_SECONDS).until(_find_end_of_optional_checks(inquiry.task.options))
     with suppress(OutOfTimeError):
-        if _run_next_check(inquiry, stored.safety, run.within_cpu(budgets.LATE_CHECKS_SECONDS)) is End.DECIDED:
+        if _run_next_check(inquiry, stored.safety, limited) is End.DECIDED:
             return End.DECIDED
     inquiry.finished_checks = 1
     return Reason.INCONCLUSIVE
@@ -197,11 +198,16 @@ def _has_other_checks(inquiry: Inquiry) -> bool:
 
 def _find_end_of_checks(inquiry: Inquiry) -> float:
     """Treat the checks as optional work once the required sizes are proved, but always seek a quick violation."""
-    options, proof, now = inquiry.task.options, inquiry.task.best_proof, time.monotonic()
-    end = now + options.search_seconds / 2
+    options = inquiry.task.options
+    proof = inquiry.task.best_proof
+    end = time.monotonic() + options.search_seconds / 2
     if proof is None or not options.is_met_by(proof):
         return end
-    return min(end, max(options.optional_deadline, now + budgets.MIN_LATE_CHECKS_SECONDS))
+    return min(end, _find_end_of_optional_checks(options))
+
+
+def _find_end_of_optional_checks(options: ProofOptions) -> float:
+    return max(options.optional_deadline, time.monotonic() + budgets.MIN_LATE_CHECKS_SECONDS)
 
 
 def _prove_only_safety(inquiry: Inquiry, run: RunContext) -> End | Reason:
@@ -276,7 +282,9 @@ FIRST_STEPS: tuple[Step, ...] = (
     _ask_prover(prove.INHERIT_CLAUSES),
     _ask_prover(prove.CHECK_EACH_CLAUSE),
     replace(
-        SEEK_VIOLATION, applies=lambda inquiry: inquiry.task.purpose.is_standalone and _may_seek_violation(inquiry)
+        SEEK_VIOLATION,
+        applies=lambda inquiry: inquiry.task.purpose.is_standalone and _may_seek_violation(inquiry),
+        deadline=lambda inquiry: min(inquiry.task.preflight_deadline, inquiry.task.options.optional_deadline),
     ),
     Strategy(
         "looking for a violation that an earlier command has found", _replay_known_run, _may_replay, goal=VIOLATION
