@@ -144,7 +144,7 @@ def _finish_first_check(inquiry: Inquiry, run: RunContext) -> End | Reason:
     stored.wait_for_safety(run)
     if stored.safety is None:
         return Reason.INCONCLUSIVE
-    limited = run.within_cpu(budgets.LATE_CHECKS_SECONDS).until(_find_end_of_optional_checks(inquiry.task.options))
+    limited = _limit_optional_checks(inquiry.task.options, run.within_cpu(budgets.LATE_CHECKS_SECONDS))
     with suppress(OutOfTimeError):
         if _run_next_check(inquiry, stored.safety, limited) is End.DECIDED:
             return End.DECIDED
@@ -162,6 +162,8 @@ def _run_other_checks(inquiry: Inquiry, run: RunContext) -> End | Reason:
     task, proof = inquiry.task, inquiry.task.best_proof
     assert proof is not None
     run = inquiry.request.listener.on_proof(proof, run)
+    if task.options.is_met_by(proof):
+        run = _limit_optional_checks(task.options, run)
     with suppress(OutOfTimeError):
         while _has_other_checks(inquiry) and inquiry.liveness_failure is None:
             if _run_next_check(inquiry, proof, run) is End.DECIDED:
@@ -196,18 +198,9 @@ def _has_other_checks(inquiry: Inquiry) -> bool:
     return inquiry.finished_checks < len(task.original.checks) and (is_open or not inquiry.finished_checks)
 
 
-def _find_end_of_checks(inquiry: Inquiry) -> float:
+def _limit_optional_checks(options: ProofOptions, run: RunContext) -> RunContext:
     """Treat the checks as optional work once the required sizes are proved, but always seek a quick violation."""
-    options = inquiry.task.options
-    proof = inquiry.task.best_proof
-    end = time.monotonic() + options.search_seconds / 2
-    if proof is None or not options.is_met_by(proof):
-        return end
-    return min(end, _find_end_of_optional_checks(options))
-
-
-def _find_end_of_optional_checks(options: ProofOptions) -> float:
-    return max(options.optional_deadline, time.monotonic() + budgets.MIN_LATE_CHECKS_SECONDS)
+    return run.until(max(options.optional_deadline, time.monotonic() + budgets.MIN_LATE_CHECKS_SECONDS))
 
 
 def _prove_only_safety(inquiry: Inquiry, run: RunContext) -> End | Reason:
@@ -282,9 +275,7 @@ FIRST_STEPS: tuple[Step, ...] = (
     _ask_prover(prove.INHERIT_CLAUSES),
     _ask_prover(prove.CHECK_EACH_CLAUSE),
     replace(
-        SEEK_VIOLATION,
-        applies=lambda inquiry: inquiry.task.purpose.is_standalone and _may_seek_violation(inquiry),
-        deadline=lambda inquiry: min(inquiry.task.preflight_deadline, inquiry.task.options.optional_deadline),
+        SEEK_VIOLATION, applies=lambda inquiry: inquiry.task.purpose.is_standalone and _may_seek_violation(inquiry)
     ),
     Strategy(
         "looking for a violation that an earlier command has found", _replay_known_run, _may_replay, goal=VIOLATION
@@ -325,7 +316,7 @@ LATER_STEPS: tuple[Step, ...] = (
         "running the spec's other checks",
         _run_other_checks,
         _has_other_checks,
-        deadline=_find_end_of_checks,
+        deadline=lambda inquiry: time.monotonic() + inquiry.task.options.search_seconds / 2,
         budget=lambda inquiry: budgets.LATE_CHECKS_SECONDS if inquiry.task.is_proved_ahead else math.inf,
     ),
 )

@@ -7,14 +7,14 @@ work. The searches with templates pause at the end of each `Turn`, and continue 
 import math
 import time
 from collections.abc import Callable, Iterator
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 
 from oneleader.modelcheck.base import budgets
 from oneleader.modelcheck.base.cpu_budget import CpuBudget
 from oneleader.modelcheck.base.jobs import has_free_core
-from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
 from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
 from oneleader.modelcheck.proof.explain.counterexamples import Refutation, make_refutation
 from oneleader.modelcheck.proof.fixed_sizes import NAME, FixedSizeProver
@@ -150,11 +150,17 @@ def _continue_search(task: Induction, run: RunContext) -> Proof | Reason:
 
 
 def _repeat_stored_proof(attempts: Attempts, run: RunContext) -> Proof | Reason:
-    """Also prove the election by itself, if the earlier command had no use for that."""
+    """Also prove the election by itself, if the earlier command had no use or no time for that."""
     proof = repeat_stored_proof(attempts, run)
     if isinstance(proof, Reason) or proof.proved or proof.reduced is not None or not attempts.options.proves_parts:
         return proof
-    return replace(proof, reduced=FixedSizeProver(attempts, lambda _: None).prove_election(run, may_search=False))
+    prover = FixedSizeProver(attempts, lambda _: None)
+    reduced = prover.prove_election(run, may_search=False)
+    if reduced is None and attempts.options.optional_deadline == math.inf:
+        with suppress(OutOfTimeError):
+            reduced = prover.prove_election(run.within_cpu(budgets.OPTIONAL_SIZE_SECONDS), may_search=True)
+        run.check()
+    return replace(proof, reduced=reduced)
 
 
 def _search_data_clauses(task: Induction, run: RunContext) -> Reason:

@@ -2,13 +2,21 @@
 
 import json
 import math
+import time
 from pathlib import Path
 
 import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base import budgets
-from oneleader.modelcheck.proof.search.attempts import ProofOptions
+from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.decide import refutation
+from oneleader.modelcheck.proof import induction
+from oneleader.modelcheck.proof.fixed_sizes import FixedSizeProver
+from oneleader.modelcheck.proof.search.attempts import Attempts, ProofOptions, make_blank_proof
+from oneleader.modelcheck.proof.search.recovery import extend
+from oneleader.modelcheck.proof.trusted.result import RecoveryGap
+from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from tests.support.commands import run_cli
 
 pytestmark = pytest.mark.slow
@@ -26,6 +34,22 @@ process node:
 action go if not flag and size(node) < 40: flag := true
 recovers done: exists n in node: n.flag
 check small: 3 nodes
+"""
+STALLING = """protocol stall
+process node:
+    done: bool = false
+    timer short: 100 ms
+    timer long: 1 s
+on start:
+    reset short
+    reset long
+on timeout short:
+    reset short
+    reset long
+on timeout long: done := true
+recovers ends: exists n in node: n.done
+safety fine: done or not done
+check quick: 3 nodes
 """
 
 
@@ -74,6 +98,41 @@ def test_optional_work_of_a_plain_command_ends_with_its_time(words, is_recovery_
     monkeypatch.setattr("oneleader.cli.proving.prove.get_default_seconds", lambda: 0.0)
     result = run_cli("prove", spec, "--json", *words)
     assert (result.returncode, bool(json.loads(result.stdout)["recovery"])) == (0, is_recovery_proved)
+
+
+def test_search_for_a_violation_is_not_optional_work(default_walks, monkeypatch, tmp_path):
+    deadlines = []
+    seek_violation = refutation.seek_violation
+
+    def record(proof, sizes, run, *arguments):
+        deadlines.append(run.deadline)
+        return seek_violation(proof, sizes, run, *arguments)
+
+    spec = tmp_path / "stall.elect"
+    spec.write_text(STALLING)
+    end = time.monotonic() + 3600
+    monkeypatch.setattr(refutation, "seek_violation", record)
+    monkeypatch.setattr("oneleader.cli.proving.prove.choose_optional_deadline", lambda _: end)
+    assert (run_cli("prove", spec, "--search-time", "86400").returncode, deadlines[0] > end) == (1, True)
+
+
+def test_goal_that_ends_quietly_with_the_time_is_not_given_up(monkeypatch):
+    proof = induction.prove(api.parse(RECOVERING), ProofOptions((3,), search=False))
+    monkeypatch.setattr(extend, "add_recovery", lambda proof, *_, **__: proof)
+    late = ProofOptions((3,), optional_deadline=-math.inf)
+    gaps = [extend.try_recovery(proof, options, DEFAULT_RUN).recovery_gap for options in (late, ProofOptions((3,)))]
+    assert gaps == [RecoveryGap.OUT_OF_TIME, RecoveryGap.NO_SCHEDULE]
+
+
+@pytest.mark.parametrize(("deadline", "attempts"), [(math.inf, [False, True]), (0.0, [False])])
+def test_patient_command_searches_the_election_that_a_stored_proof_lacks(deadline, attempts, monkeypatch):
+    protocol = api.parse(SMALL_ONLY)
+    tried = []
+    stored = Attempts(protocol, ProofOptions((3, None), optional_deadline=deadline), resolve_assumptions(protocol))
+    monkeypatch.setattr(induction, "repeat_stored_proof", lambda *_: make_blank_proof(stored))
+    monkeypatch.setattr(FixedSizeProver, "prove_election", lambda *_, may_search: tried.append(may_search))
+    induction._repeat_stored_proof(stored, DEFAULT_RUN)
+    assert tried == attempts
 
 
 def test_plain_proof_of_data_runs_beside_the_checks(monkeypatch):

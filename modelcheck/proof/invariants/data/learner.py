@@ -17,6 +17,7 @@ from oneleader.modelcheck.proof.invariants.data.tables import Tables, list_views
 from oneleader.modelcheck.proof.invariants.data.world.cluster import Cluster
 from oneleader.modelcheck.proof.invariants.data.world.solver import Leaves
 from oneleader.modelcheck.proof.invariants.data.world.state import Shapes
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 
 FIRST_WALKS = {3: 60, 5: 40}
 FEWER_FIRST_WALKS = 15
@@ -93,8 +94,13 @@ class Learner:
         self._sampled: list[World] = []
         self.violated: str | None = None
         for index, size in enumerate(sizes):
-            instances = Instances(facts, Cluster(facts.protocol, size, facts.sorting, shapes))
-            world = World(index, instances, frames, engine, self._finder, run)
+            try:
+                instances = Instances(facts, Cluster(facts.protocol, size, facts.sorting, shapes))
+                world = World(index, instances, frames, engine, self._finder, run)
+            except UnprovableError:
+                if size in wanted:
+                    raise
+                continue
             if (violated := world.find_violated()) is None:
                 self._sampled.append(world)
             elif index == 0:

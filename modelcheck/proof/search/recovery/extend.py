@@ -113,7 +113,8 @@ def try_recovery(proof: Proof, options: ProofOptions, run: RunContext) -> Proof:
         proof = add_recovery(proof, options, limited, on_goal=so_far.append)
     except OutOfTimeError:
         return replace(so_far[-1], recovery_gap=RecoveryGap.OUT_OF_TIME)
-    return replace(proof, recovery_gap=RecoveryGap.NO_SCHEDULE)  # The reason for any goal that is still open.
+    # This is the reason for any goal that is still open. The goals with inputs end quietly when the time is up.
+    return replace(proof, recovery_gap=RecoveryGap.OUT_OF_TIME if limited.is_expired else RecoveryGap.NO_SCHEDULE)
 
 
 def supports_recovery(proof: Proof, wanted: ProofOptions) -> bool:

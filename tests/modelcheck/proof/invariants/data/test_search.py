@@ -17,14 +17,18 @@ from oneleader.modelcheck.proof.data_proofs import prove_data_properties
 from oneleader.modelcheck.proof.explain.findings import Findings
 from oneleader.modelcheck.proof.explain.write_certificate import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.invariants.data.clause import Group
+from oneleader.modelcheck.proof.invariants.data.facts import Facts
 from oneleader.modelcheck.proof.invariants.data.hypotheses import derive_needs
+from oneleader.modelcheck.proof.invariants.data.learner import Learner
 from oneleader.modelcheck.proof.invariants.data.messages import DataFlow
 from oneleader.modelcheck.proof.invariants.data.order import find_sorting
 from oneleader.modelcheck.proof.invariants.data.search import DataSearch, StuckError
+from oneleader.modelcheck.proof.invariants.data.world.cluster import Cluster
 from oneleader.modelcheck.proof.search.attempts import Attempts, ProofOptions, make_setting
 from oneleader.modelcheck.proof.search.stored_invariants import save_invariant
 from oneleader.modelcheck.proof.trusted.accounting import safety
 from oneleader.modelcheck.proof.trusted.clauses import format_clauses
+from oneleader.modelcheck.proof.trusted.encode.errors import UnprovableError
 from oneleader.modelcheck.proof.trusted.encode.sorted_runs.order import has_order_entry
 from oneleader.modelcheck.proof.trusted.scope import resolve_assumptions
 from oneleader.modelcheck.semantics.properties import FAILURE
@@ -238,6 +242,20 @@ def test_large_literal_is_no_obstacle():
     assert search(api.parse(f"{text}\naction raise_ttl if ttl < 3 and ttl < 60000: ttl := ttl + 1\n"), (3,))[0][
         -1
     ].proved
+
+
+def test_size_that_is_only_sampled_may_be_unsupported(monkeypatch):
+    def refuse_five(protocol, size, *arguments):
+        if size == 5:
+            raise UnprovableError("so many values")
+        return Cluster(protocol, size, *arguments)
+
+    monkeypatch.setattr("oneleader.modelcheck.proof.invariants.data.learner.Cluster", refuse_five)
+    protocol = api.parse(ACKED)
+    facts = Facts(protocol, find_sorting(protocol))
+    assert [world.cluster.size for world in Learner(facts, (3, 5), (3,), 0, RUN).worlds] == [3]
+    with pytest.raises(UnprovableError):
+        Learner(facts, (5,), (5,), 0, RUN)
 
 
 def test_unsupported_spec_is_refused_before_any_search():
