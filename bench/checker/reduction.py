@@ -1,8 +1,10 @@
 """Measure partial-order reduction and hash compaction on the built-in specs with 5 or more nodes.
 
-    python -m bench.checker.reduction [NAME ...] [--save FILE] [--shown FILE] [--document]
+    python -m bench.checker.reduction [NAME ...] [--save FILE] [--shown FILE]
 
-Each search is a whole `oneleader check` command, including the compilation of its model.
+Each search is a whole `oneleader check` command, including the compilation of its model and the plain search that
+precedes the reduced one. It checks the state and step properties that mention no message. The factor is the ratio of
+the two state counts, and `>` marks a search that has reached its time limit.
 """
 
 import argparse
@@ -16,7 +18,7 @@ import msgspec
 
 from bench.support import saved
 from bench.support.measure import ROOT, describe_machine, run_process
-from bench.support.tables import document, markdown_table
+from bench.support.tables import markdown_table
 from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.semantics.properties import FAILURE, property_names
 from oneleader.spec.protocol import CHECKED_BY_EXPLORATION
@@ -153,7 +155,6 @@ def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] =
     parser.add_argument("names", nargs="*", metavar="NAME", help=f"the rows to measure: {', '.join(ROWS)}")
     parser.add_argument("--save", type=Path, metavar="FILE", help="save the figures as JSON")
     parser.add_argument("--shown", type=Path, metavar="FILE", help="show saved results without measuring")
-    parser.add_argument("--document", action="store_true", help="write the table to bench/results")
     options = parser.parse_args(arguments)
     if unknown := set(options.names) - set(ROWS):
         parser.error(f"unknown row: {min(unknown)}")
@@ -163,8 +164,6 @@ def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] =
         rows = saved.measure_and_merge(options.names, ROWS, options.save, Row, measure)
     if options.save is not None:
         saved.write(options.save, rows)
-    if options.document:
-        document(COMMAND, shown(rows))
     notify(shown(rows))
     return 0
 

@@ -1,10 +1,13 @@
 """Measure how link faults affect a three-node cluster: leader changes, time without a leader and time with two.
 
     python -m bench.nodes.broken_links [--system etcd raft prevote production] [--fault NAME ...] [--trials 1]
-        [--save bench/results/broken_links.json] [--shown FILE] [--document]
+        [--save FILE] [--shown FILE]
 
 Requires root, iproute2, nftables and `etcd`. Each member runs in its own network namespace. The systems are tested in
 parallel, one fault at a time. Every member is polled about every 15 ms for whether it considers itself leader.
+
+Each cell has the number of leaders including the first one, the seconds without a leader, and the seconds with two.
+`prevote` has no `confirmed by`, so it guarantees only one leader per term.
 """
 
 import argparse
@@ -22,7 +25,7 @@ from pathlib import Path
 
 from bench.nodes.link_network import MEMBERS, SUBNET, Links, create_network
 from bench.support.measure import describe_machine
-from bench.support.tables import document, markdown_table
+from bench.support.tables import markdown_table
 
 COMMAND = "python -m bench.nodes.broken_links"
 ETCD = "etcd"
@@ -293,7 +296,6 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--trials", type=int, default=1, help="trials per fault and system")
     parser.add_argument("--save", type=Path, metavar="FILE", help="save all figures as JSON")
     parser.add_argument("--shown", type=Path, metavar="FILE", help="show saved results without measuring")
-    parser.add_argument("--document", action="store_true", help="write the table to bench/results")
     options = parser.parse_args(arguments)
     if options.shown is not None:
         results = results_from(options.shown.read_text(encoding="utf-8"))
@@ -305,8 +307,6 @@ def main(arguments: Sequence[str] | None = None) -> int:
             results = Results(describe_machine(), tuple(result for of_system in per_system for result in of_system))
     if options.save is not None:
         options.save.write_text(json.dumps(asdict(results), indent=1) + "\n", encoding="utf-8")
-    if options.document:
-        document(COMMAND, shown(results))
     print(shown(results))
     return 0
 

@@ -11,8 +11,6 @@ from bench.support.tables import HEADLINES, RESULTS, document, read_block
 WITH_HEADLINE = ("jobs", "checker.explorer", "prover.proofs", "nodes.failover")
 MEASURED = (
     *WITH_HEADLINE,
-    "nodes.broken_links",
-    "checker.reduction",
     "checker.disk",
     "checker.cluster",
     "nodes.register",
