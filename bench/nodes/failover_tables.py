@@ -11,8 +11,9 @@ from bench.support.tables import markdown_table
 
 OURS = "oneleader"
 KINDS = (KILL, STOP, END)
-ETCD_RATIOS = {KILL: 1.25, STOP: 1.25, END: 1.0}
-"""The goals for three nodes with the timers of etcd, as multiples of its median."""
+ETCD_RATIOS = {KILL: 1.25, STOP: 1.25}
+"""The goals for three nodes with the timers of etcd, as multiples of its median. A hand-over lasts only one or two
+polls, so `bench.nodes.handover` compares that."""
 
 
 @dataclass(frozen=True)
@@ -86,7 +87,7 @@ def _format_failovers(trials: Sequence[Trial]) -> str:
     """Format the time until a survivor is named leader, and its ratio to etcd's time."""
     medians = {
         (nodes, how): statistics.median(list_failover_times(group))
-        for (system, nodes, how), group in group_trials(trials, *KINDS)
+        for (system, nodes, how), group in group_trials(trials, *ETCD_RATIOS)
         if system.startswith("etcd") and list_failover_times(group)
     }
     rows = []

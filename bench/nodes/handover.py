@@ -1,25 +1,30 @@
-"""Record the timeline of a hand-over, from the leader's SIGTERM until its successor acts.
+"""Record the timeline of a hand-over, from the leader's SIGTERM until its successor acts, and compare it with etcd's.
 
-    python -m bench.nodes.handover [--trials 9] [--document]
+    python -m bench.nodes.handover [--trials 9] [--probes 50] [--document]
 
 Three real processes run on loopback. Each keeps its events in memory, with the time and with the CPU time that it has
 used. Nobody polls them during the hand-over. The trial with the median duration is shown.
+
+Polling would round a time of a few milliseconds. For the comparison, each hand-over therefore gets one question, and
+the delays of those questions are evenly spaced. The share of the questions that come too early gives the mean time.
 """
 
 import argparse
 import asyncio
 import itertools
 import json
+import signal
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from random import Random
 from typing import Any, NamedTuple
 
-from bench.nodes.members import DEFAULT_TIMERS, oneleader, start_cluster
+from bench.nodes.members import DEFAULT_TIMERS, System, etcd, etcd_version, oneleader, start_cluster
+from bench.nodes.trials import wait_for_leader
 from bench.support.measure import describe_machine
 from bench.support.tables import document, markdown_table
 from oneleader.generated.production.node import PROCESS
@@ -34,6 +39,9 @@ COMMAND = "python -m bench.nodes.handover"
 NODES = 3
 ACTS = "acts as the leader"
 QUIET_SECONDS = 1.0
+LATEST_PROBE_SECONDS = 0.03
+ETCD_TIMERS = (60, 300)
+"""The heartbeat and the election timeout in milliseconds, like the default ones of a node."""
 
 
 class Event(NamedTuple):
@@ -102,6 +110,36 @@ async def record_trial(random: Random) -> list[Event]:
     return sorted(event for event in events if event.at <= end)
 
 
+async def probe_handovers(system: System, count: int, random: Random) -> list[bool]:
+    """Return whether the survivors have reported a new leader, for each delay from the shortest to the longest."""
+    has_leader = [False] * count
+    with tempfile.TemporaryDirectory(prefix="handover-") as root:
+        async with start_cluster(system, Path(root, "cluster"), free_ports(2 * NODES)) as cluster:
+            for index in random.sample(range(count), count):
+                old, _ = await wait_for_leader(cluster, random)
+                others = [member for member in cluster.everyone if member != old]
+                names = {cluster.names[member] for member in others}
+                cluster.signal(old, signal.SIGTERM)
+                time.sleep(LATEST_PROBE_SECONDS * (index + 0.5) / count)  # The loop's timers round to milliseconds.
+                views = await asyncio.gather(*map(cluster.view, others))
+                has_leader[index] = any(view is not None and view.leader in names for view in views)
+                cluster.restart(old)
+    return has_leader
+
+
+def format_probes(results: Mapping[str, Sequence[bool]]) -> str:
+    rows = [
+        (
+            label,
+            f"{1000 * LATEST_PROBE_SECONDS * answers.count(False) / len(answers):.1f}",
+            "`" + "".join("#" if has_leader else "." for has_leader in answers) + "`",
+        )
+        for label, answers in results.items()
+    ]
+    answers_title = f"Answers from 0 to {1000 * LATEST_PROBE_SECONDS:g} ms (`#` names a new leader)"
+    return markdown_table(("System", "Mean ms", answers_title), rows)
+
+
 def format_timeline(events: Sequence[Event]) -> str:
     roles = {0: "old leader", events[-1].node: "successor"}
     rows = [
@@ -112,9 +150,10 @@ def format_timeline(events: Sequence[Event]) -> str:
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Run the trials, and print the median one."""
+    """Run the trials, and print the median one. Return 1 if a hand-over is slower than etcd's."""
     parser = argparse.ArgumentParser(prog=COMMAND, description=(__doc__ or "").partition("\n")[0])
     parser.add_argument("--trials", type=int, default=9, help="hand-overs to record")
+    parser.add_argument("--probes", type=int, default=50, help="hand-overs of each system for the comparison")
     parser.add_argument("--document", action="store_true", help="write the table to bench/results")
     parser.add_argument("--node", type=Path, help=argparse.SUPPRESS)
     options = parser.parse_args(arguments)
@@ -125,10 +164,14 @@ def main(arguments: Sequence[str] | None = None) -> int:
     trials = sorted((asyncio.run(record_trial(random)) for _ in range(options.trials)), key=lambda trial: trial[-1].at)
     times = ", ".join(f"{1000 * trial[-1].at:.1f}" for trial in trials)
     text = f"{describe_machine()}. The trials took {times} ms.\n\n{format_timeline(trials[len(trials) // 2])}"
+    systems = [oneleader(NODES, DEFAULT_TIMERS), *([etcd(NODES, *ETCD_TIMERS)] if etcd_version() else [])]
+    probes = {system.label: asyncio.run(probe_handovers(system, options.probes, random)) for system in systems}
+    text += f"\n{format_probes(probes)}"
     if options.document:
         document(COMMAND, text)
     print(text)
-    return 0
+    early = [answers.count(False) for answers in probes.values()]
+    return int(early[0] > early[-1])
 
 
 if __name__ == "__main__":

@@ -17,7 +17,8 @@ from bench.support.measure import ROOT
 from oneleader.generated.production.node import PROCESS
 
 PACKAGE = "oneleader.generated.production"
-STATUS_REQUEST = b"GET /status HTTP/1.1\r\nHost: x\r\n\r\n"
+STATUS_REQUEST = b"GET /status?seconds=0.001 HTTP/1.1\r\nHost: x\r\n\r\n"
+"""It asks for almost no time, because a hand-over would wait for that."""
 ETCD_STATUS_REQUEST = b"POST /v3/maintenance/status HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\n{}"
 NO_CLEANUP, NOT_EXCLUSIVE = "no cleanup", "not exclusive"
 MODES = {"": "", NO_CLEANUP: 'cleanup = "0 ms"\n', NOT_EXCLUSIVE: "exclusive = false\n"}

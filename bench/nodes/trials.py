@@ -79,7 +79,7 @@ def _milliseconds_since(start_time: float) -> float:
 
 async def run_trial(cluster: RunningCluster, how: str, random: Random) -> Trial:
     """Run one trial. The cluster is healthy before and after it, or NoLeaderError is raised."""
-    old, term = await _wait_for_leader(cluster, random)
+    old, term = await wait_for_leader(cluster, random)
     others = [member for member in cluster.everyone if member != old]
     stale, stale_for = 0, 0.0
     async with track_lag() as lag:
@@ -98,7 +98,7 @@ async def run_trial(cluster: RunningCluster, how: str, random: Random) -> Trial:
     return Trial(cluster.system.label, cluster.system.size, how, after, newer - term, lag.worst, stale, stale_for)
 
 
-async def _wait_for_leader(cluster: RunningCluster, random: Random) -> tuple[int, int]:
+async def wait_for_leader(cluster: RunningCluster, random: Random) -> tuple[int, int]:
     """Return the leader and its term at a random time between two heartbeats. Raises NoLeaderError if unstable."""
     for _ in range(10):
         leader, term = await cluster.wait_for_agreement()

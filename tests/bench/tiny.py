@@ -85,7 +85,9 @@ RUNS = {
         {"SETUPS": ((Timers(150, 300, 50), ""),)},
         has_goals=True,
     ),
-    "nodes.handover": TinyRun("--trials 1", saves=False, expected_output="acts as the leader"),
+    "nodes.handover": TinyRun(
+        "--trials 1 --probes 1", has_goals=True, saves=False, expected_output="acts as the leader"
+    ),
     "nodes.inputs": TinyRun("--seconds 1 --trials 1 --sync-ms 1", has_goals=True, saves=False, expected_output="Ratio"),
     "nodes.locks": TinyRun("--rounds 1 --operations 2 --locks 2", {"HOLD_SECONDS": 0.1}, has_goals=True),
     "nodes.planned_handovers": TinyRun("--trials 1", has_goals=True, saves=False, expected_output="One heir"),
