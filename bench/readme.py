@@ -35,7 +35,7 @@ def _describe_failover() -> str:
     return (
         f"In a three-node cluster on one machine with the default timers, the median failover time is {killed:.0f} ms "
         f"when the leader is killed, {paused:.0f} ms when it hangs, and {stopped:.0f} ms when it shuts down. "
-        "A shutdown also waits for any time that the leader has assured to another process. "
+        "A shutdown takes longer if a program has just asked the leader how long it will lead. "
         "A threaded `Election` and `oneleader run` wait 5 s longer by default after a crash, for the old leader's work."
     )
 

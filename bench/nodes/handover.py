@@ -131,7 +131,8 @@ def format_probes(results: Mapping[str, Sequence[bool]]) -> str:
     rows = [
         (
             label,
-            f"{1000 * LATEST_PROBE_SECONDS * answers.count(False) / len(answers):.1f}",
+            # If even the last question came too early, the share is only a lower bound.
+            f"{'' if answers[-1] else '> '}{1000 * LATEST_PROBE_SECONDS * answers.count(False) / len(answers):.1f}",
             "`" + "".join("#" if has_leader else "." for has_leader in answers) + "`",
         )
         for label, answers in results.items()
@@ -150,7 +151,7 @@ def format_timeline(events: Sequence[Event]) -> str:
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Run the trials, and print the median one. Return 1 if a hand-over is slower than etcd's."""
+    """Run the trials, and print the median one. Return 1 if etcd is installed, and hands over sooner."""
     parser = argparse.ArgumentParser(prog=COMMAND, description=(__doc__ or "").partition("\n")[0])
     parser.add_argument("--trials", type=int, default=9, help="hand-overs to record")
     parser.add_argument("--probes", type=int, default=50, help="hand-overs of each system for the comparison")

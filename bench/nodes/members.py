@@ -18,7 +18,7 @@ from oneleader.generated.production.node import PROCESS
 
 PACKAGE = "oneleader.generated.production"
 STATUS_REQUEST = b"GET /status?seconds=0.001 HTTP/1.1\r\nHost: x\r\n\r\n"
-"""It asks for almost no time, because a hand-over would wait for that."""
+"""A hand-over waits until the time in the leader's last answer has passed, so this limits it to a millisecond."""
 ETCD_STATUS_REQUEST = b"POST /v3/maintenance/status HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\n{}"
 NO_CLEANUP, NOT_EXCLUSIVE = "no cleanup", "not exclusive"
 MODES = {"": "", NO_CLEANUP: 'cleanup = "0 ms"\n', NOT_EXCLUSIVE: "exclusive = false\n"}

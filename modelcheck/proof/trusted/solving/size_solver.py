@@ -37,7 +37,7 @@ SMALL_SIZE = 3
 """The size at which the solver copes with all hypotheses."""
 CAUTIOUS_SETTINGS = (":qi.eager_threshold 2.0", ":mbqi false")
 EAGER_SETTINGS = ":relevancy 0 :arith.solver 2 :mbqi false :auto_config false"
-"""For a fixed size, these prove the goals about quorums of messages several times faster. They refute nothing."""
+"""For a fixed size, these avoid most timeouts on goals about quorums of messages. An undecided goal is retried."""
 type UsedHypotheses = dict[str, dict[str, tuple[str, ...]]]
 type OpenGoals = dict[tuple[str, str], str]
 """By obligation and goal: the hypotheses that were used, and the answers for the unproved goals."""

@@ -247,7 +247,7 @@ def test_large_literal_is_no_obstacle():
 def test_size_that_is_only_sampled_may_be_unsupported(monkeypatch):
     def refuse_five(protocol, size, *arguments):
         if size == 5:
-            raise UnprovableError("so many values")
+            raise UnprovableError("a state of this size")
         return Cluster(protocol, size, *arguments)
 
     monkeypatch.setattr("oneleader.modelcheck.proof.invariants.data.learner.Cluster", refuse_five)
